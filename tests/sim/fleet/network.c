@@ -127,7 +127,7 @@ static void send_packet(struct endpoint *end, struct packet *packet)
         return;
     }
     end->has_sent_all = packet->kind == PACKET_CLOSED;
-    packet->due = world.now + link_of(end)->delay +
+    packet->due = MAX(packet->due, world.now) + link_of(end)->delay +
                   between(&end->connection->random, MS / 10, MS / 2);
     if (!end->out.first)
         event_set(&end->delivery, packet->due);
@@ -142,16 +142,31 @@ static void send_closed(struct endpoint *end, const char *why)
     send_packet(end, packet);
 }
 
+/* Queue the handshake of a new connection, and return when it will be done. */
+static int64_t queue_handshake(const struct socket *socket)
+{
+    struct machine *machine = socket->machine;
+
+    if (socket->remote == machine)
+        return world.now;
+    machine->handshakes_end_at =
+        MAX(machine->handshakes_end_at, world.now) + machine->handshake_time;
+    return machine->handshakes_end_at;
+}
+
 static void take_connect(struct endpoint *server)
 {
     struct machine *machine = server->socket.machine;
+    struct packet *accepted;
 
     if (!machine->accept || link_of(server->peer)->refusals) {
         send_closed(server, "Connection refused");
         return;
     }
     server->is_owned = true;
-    send_packet(server, packet_new(PACKET_ACCEPTED, 0, NULL, 0));
+    accepted = packet_new(PACKET_ACCEPTED, 0, NULL, 0);
+    accepted->due = queue_handshake(&server->socket);
+    send_packet(server, accepted);
     machine->accept(&server->socket);
 }
 

@@ -362,8 +362,11 @@ static void run_unit(void *argument)
 
 void server_install(struct server *server, size_t index)
 {
+    struct hf_sim_random random = world_random("handshake", index);
+
     server->index = index;
     server->machine = machine_new("arbiter%zu", index + 1);
+    server->machine->handshake_time = between(&random, MS, 20 * MS);
     server->platform = (struct arbiter_platform){
         &platform_ops, &server->machine->sys, 0, NULL};
     server->disk.machine = server->machine;

@@ -69,6 +69,10 @@ struct machine {
     /* Called for each new connection. NULL while nothing listens. */
     void (*accept)(struct socket *socket);
     void *listener; /* The context for `accept`. */
+    /* How long the handshake of a connection from another machine takes. The
+     * machine performs one at a time, and is busy until `handshakes_end_at`. */
+    int64_t handshake_time;
+    int64_t handshakes_end_at;
 };
 
 struct world {
