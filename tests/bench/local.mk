@@ -15,6 +15,9 @@ EXTRA_DIST += tests/bench/scale tests/bench/scale.bash tests/bench/load tests/be
 CLEANFILES += tests/bench/load-generator latency.svg
 # Many hosts that enroll at once: `./dev bench enroll`.
 EXTRA_DIST += tests/bench/enroll
+# More new clients than an arbiter can take: `./dev bench minute`.
+EXTRA_DIST += tests/bench/minute tests/bench/minute.py
+CLEANFILES += minute.svg
 # How far `lockaudit tail` lags behind: `./dev bench audit`.
 EXTRA_DIST += tests/bench/audit
 # Queries of a long audit history, and listing very many locks: `./dev bench history`.
