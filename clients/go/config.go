@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,6 +38,7 @@ type Config struct {
 type configFile struct {
 	path        string
 	Store       addressList `yaml:"store"`
+	StoreOrder  string      `yaml:"store_order"`
 	Credentials string      `yaml:"credentials"`
 	CA          string      `yaml:"ca"`
 	Certificate string      `yaml:"certificate"`
@@ -104,6 +106,24 @@ func (c Config) addresses() ([]string, error) {
 		urls = append(urls, address)
 	}
 	return urls, nil
+}
+
+// firstAddress returns which of count addresses is asked first (L1).
+func (c Config) firstAddress(count int) (int, error) {
+	if count == 1 {
+		return 0, nil
+	}
+	file, err := readConfigFile(c.path())
+	if err != nil {
+		return 0, err
+	}
+	switch file.StoreOrder {
+	case "", "random":
+		return rand.N(count), nil
+	case "listed":
+		return 0, nil
+	}
+	return 0, newError(ErrConfig, "%s: store_order must be one of: random, listed", c.path())
 }
 
 // resolve interprets a relative path as starting in the folder of the configuration file.

@@ -243,7 +243,7 @@ func (l *lease) startRenewal(left time.Duration) {
 				return a.status == http.StatusOK && a.TTLMs > 0 && len(a.Holds) == len(holds)
 			},
 			hedgeAfter: min(max(left/8, 100*time.Millisecond), hedgeAfter),
-			isOneRound: true,
+			isRenewal:  true,
 		})
 		l.renewalAnswered(listed, got, err)
 	}()

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,10 +19,11 @@ import (
 
 const (
 	hedgeAfter    = 4 * time.Second        // without an answer by then, the next arbiter is asked too
-	hedgeAfterMin = 600 * time.Millisecond // longer than an arbiter delays its first 202
+	hedgeAfterMin = 750 * time.Millisecond // even with jitter, longer than a first 202 takes
 	retryFor      = 10 * time.Second       // how long failures are retried; longer than a restart
 	timeLimit     = 25 * time.Second       // how long to wait if no arbiter answers at all
-	retryPause    = 500 * time.Millisecond
+	backoffFirst  = 50 * time.Millisecond
+	backoffMax    = 2 * time.Second
 	retryAfterMax = 4 * time.Second
 )
 
@@ -38,7 +40,7 @@ type request struct {
 
 	poll       time.Duration // how long the arbiter may delay its answer to a waiter
 	hedgeAfter time.Duration // unless 0, replaces the constant hedgeAfter
-	isOneRound bool          // give up when as many attempts have failed as there are addresses
+	isRenewal  bool          // hedge at regular intervals, and give up when each address has failed
 	strays     *bool         // set if an unanswered attempt may have been, or may yet be, executed
 }
 
@@ -79,7 +81,12 @@ func newTransport(config Config) (*transport, error) {
 	if err != nil {
 		return nil, err
 	}
+	first, err := config.firstAddress(len(addresses))
+	if err != nil {
+		return nil, err
+	}
 	t := &transport{}
+	t.current.Store(int64(first))
 	for _, address := range addresses {
 		t.endpoints = append(t.endpoints, &endpoint{address: address, configPath: config.path()})
 	}
@@ -104,6 +111,7 @@ type call struct {
 	open      int   // the number of attempts in progress
 	openAt    []int // the number of attempts in progress at each endpoint
 	failures  int
+	backoff   time.Duration // the last pause between two rounds, without its jitter
 	has401    bool
 	causes    []string // the last failure at each endpoint
 	code      string   // the error code of the last failure that an arbiter has reported
@@ -118,13 +126,13 @@ func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 	defer cancel()
 	defer func() { c.noteStray(c.open > 0) }()
 	results := make(chan attempt)
-	hedge := r.poll + cmp.Or(r.hedgeAfter, hedgeWithin(ctx))
+	c.hedgeAfter = cmp.Or(r.hedgeAfter, hedgeWithin(ctx))
 
 	for start := time.After(0); ; {
 		select {
 		case <-start:
 			c.start(attemptCtx, results)
-			start = time.After(hedge)
+			start = time.After(r.poll + c.hedgeDelay())
 		case result := <-results:
 			c.open--
 			c.openAt[result.index]--
@@ -158,6 +166,26 @@ func hedgeWithin(ctx context.Context) time.Duration {
 		return min(max(time.Until(deadline)/3, hedgeAfterMin), hedgeAfter)
 	}
 	return hedgeAfter
+}
+
+// hedgeDelay returns how long the open attempts may stay unanswered before the next one begins.
+// The more arbiters are silent, the likelier it is that they are busy, so the delay grows (L2).
+func (c *call) hedgeDelay() time.Duration {
+	if c.isRenewal {
+		return c.hedgeAfter
+	}
+	var delay time.Duration
+	for _, open := range c.openAt {
+		if open > 0 {
+			delay += c.hedgeAfter
+		}
+	}
+	return shorten(delay, 0.25)
+}
+
+// shorten takes a random part off d, which is at most the given fraction of it.
+func shorten(d time.Duration, fraction float64) time.Duration {
+	return d - time.Duration(float64(d)*fraction*rand.Float64())
 }
 
 func (c *call) noteStray(isStray bool) {
@@ -223,11 +251,13 @@ func (c *call) pauseAfter(failure attempt) (pause time.Duration, goesOn bool) {
 	if c.failures == 0 || c.failures%len(c.transport.endpoints) != 0 {
 		return 0, true
 	}
-	pause = retryPause
+	c.backoff = min(max(2*c.backoff, backoffFirst), backoffMax)
+	pause = shorten(c.backoff, 0.5)
 	if failure.answer != nil {
-		pause = min(max(pause, failure.answer.retryAfter), retryAfterMax)
+		pause += min(max(failure.answer.retryAfter, 0), retryAfterMax)
 	}
-	return pause, !c.isOneRound && time.Since(c.began) < retryFor
+	left := retryFor - time.Since(c.began)
+	return min(pause, left), !c.isRenewal && left > 0
 }
 
 func (c *call) unavailable() error {

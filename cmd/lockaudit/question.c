@@ -29,8 +29,8 @@ static enum hf_err find_key(const char *operand, struct hf_source *source,
 enum hf_err question_read(struct lockaudit *audit, const char *operand,
                           struct hf_source *source, struct hf_error *error)
 {
-    const struct hf_open_options options = {.store = audit->store,
-                                            .read_only = true};
+    const struct hf_open_options options = {
+        .store = audit->store, .read_only = true, .keeps_order = true};
     enum hf_err err;
 
     source->sys = &audit->sys;

@@ -512,8 +512,8 @@ static enum hf_err run_once(struct tail *tail, struct hf_error *error)
 
 enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error)
 {
-    const struct hf_open_options options = {.store = audit->store,
-                                            .read_only = true};
+    const struct hf_open_options options = {
+        .store = audit->store, .read_only = true, .keeps_order = true};
     struct tail tail = {.follow = {.sys = &audit->sys, .ask = ask_store},
                         .audit = audit,
                         .name =

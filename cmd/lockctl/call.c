@@ -37,6 +37,7 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
         .store = ctl->options.store,
         .classes = ctl->options.classes,
         .read_only = read_only,
+        .keeps_order = true,
         /* A dry run must fail wherever the real command would. */
         .is_strict = ctl->options.is_dry_run,
         .lock_limit = ctl->is_quiet ? QUIET_LOCK_LIMIT : hf_span_ms(0),

@@ -96,6 +96,7 @@ static void add_all(struct lockctl *ctl, struct settings *to,
     add_pem(to, "key", config->key);
     add_file_setting(to, "token_file", config->token_file, "");
     add_file_setting(to, "arbiter_id", config->arbiter_id, "");
+    add_file_setting(to, "store_order", config->store_order, "random");
     add_url(to, "proxy", config->proxy);
     add_file_setting(to, "on_failure", config->on_failure, "");
     add_file_setting(to, "output_on_failure", config->output_on_failure,

@@ -4,6 +4,15 @@
 
 enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
 
+/* Return a number from 0 to `limit` - 1, and advance *random. */
+static int64_t random_below(int64_t limit, uint64_t *random)
+{
+    /* This is a linear congruential generator, so only its high bits are
+     * used. */
+    *random = *random * UINT64_C(6364136223846793005) + 1;
+    return (int64_t)(*random >> 33) % limit;
+}
+
 struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random)
 {
     int64_t ms = BACKOFF_FIRST_MS;
@@ -12,10 +21,7 @@ struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random)
         ms *= 2;
     if (ms > BACKOFF_MOST_MS)
         ms = BACKOFF_MOST_MS;
-    /* This is a linear congruential generator, so only its high bits are
-     * used. */
-    *random = *random * UINT64_C(6364136223846793005) + 1;
-    return hf_span_ms(ms - (int64_t)(*random >> 33) % (ms / 2));
+    return hf_span_ms(ms - random_below(ms / 2, random));
 }
 
 void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
@@ -32,13 +38,23 @@ void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
     };
 }
 
-static bool has_open_attempt(const struct hf_retry *retry)
+static bool has_open_attempt(const struct hf_retry *retry, size_t address)
 {
     for (size_t i = 0; i < HF_RETRY_SLOTS; i++) {
-        if (retry->attempts[i].is_open)
+        if (retry->attempts[i].is_open && retry->attempts[i].address == address)
             return true;
     }
     return false;
+}
+
+/* Return how many addresses have an open attempt. */
+static int64_t count_silent(const struct hf_retry *retry)
+{
+    int64_t count = 0;
+
+    for (size_t address = 0; address < retry->endpoints->count; address++)
+        count += has_open_attempt(retry, address);
+    return count;
 }
 
 /*
@@ -61,6 +77,18 @@ static size_t pick_slot(const struct hf_retry *retry)
     return oldest;
 }
 
+/* Return the plan's delay for each silent address, less up to a quarter. */
+static struct hf_span hedge_delay(const struct hf_retry *retry)
+{
+    struct hf_span delay = retry->plan.hedge_after;
+
+    if (retry->plan.is_urgent || delay.ns == HF_SPAN_FOREVER.ns)
+        return delay;
+    delay.ns -= delay.ns / 1000 * random_below(250, &retry->endpoints->random);
+    delay.ns *= count_silent(retry);
+    return delay;
+}
+
 /*
  * Return when to send another attempt if the attempt that was just sent stays
  * unanswered.
@@ -68,7 +96,7 @@ static size_t pick_slot(const struct hf_retry *retry)
 static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
 {
     const struct hf_retry_plan *plan = &retry->plan;
-    struct hf_span delay = plan->hedge_after;
+    struct hf_span delay = hedge_delay(retry);
     struct hf_span share = {plan->timeout.ns / HF_RETRY_SLOTS};
     struct hf_span half = {plan->timeout.ns / 2};
     struct hf_span usual = {2 * retry->endpoints->latency.ns};
@@ -121,8 +149,11 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
         retry->send_at = now;
         return;
     }
-    if (has_open_attempt(retry))
+    if (count_silent(retry) > 0) {
+        /* The address that has failed no longer counts as silent. */
+        retry->send_at = hf_time_min(retry->send_at, hedge_at(retry, now));
         return;
+    }
     last = hf_time_max(hf_time_add(retry->failed_at, retry->plan.retry_for),
                        hf_time_add(retry->began_at, retry->plan.wait));
     if (hf_time_reached(last, now)) {

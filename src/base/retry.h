@@ -10,6 +10,8 @@
  * - A slow attempt stays open while the next attempt begins (a hedged request),
  *   and the first answer counts. So no timeout has to tell a slow server from a
  *   dead one.
+ * - The more addresses are silent, the likelier it is that the service is busy.
+ *   So the delay before a hedge grows with their number, and has jitter.
  */
 #ifndef HF_BASE_RETRY_H
 #define HF_BASE_RETRY_H
@@ -50,6 +52,8 @@ struct hf_retry_plan {
      * parallel. The delay is longer if the service is known to be slow.
      * HF_SPAN_FOREVER allows only one attempt at a time. */
     struct hf_span hedge_after;
+    /* Hedge at regular intervals, however many addresses are silent. */
+    bool is_urgent;
     /* Keep trying for at least this long, whatever happens. */
     struct hf_span wait;
     /* For a long poll: how long a healthy service may delay its answer. */

@@ -21,6 +21,7 @@ static const struct {
     const char *words; /* the allowed values, or NULL for any text */
 } members[] = {
     {"store", offsetof(struct hf_config, store), NULL},
+    {"store_order", offsetof(struct hf_config, store_order), "random, listed"},
     {"ca", offsetof(struct hf_config, ca), NULL},
     {"certificate", offsetof(struct hf_config, certificate), NULL},
     {"key", offsetof(struct hf_config, key), NULL},
@@ -90,8 +91,9 @@ static enum hf_err read_settings(const struct hf_yaml *yaml,
             return hf_yaml_error(
                 yaml, node->name_mark, error,
                 "there is no setting \"%.64s\"; there are "
-                "store, credentials, ca, certificate, key, token_file, "
-                "arbiter_id, proxy, on_failure, output_on_failure and log",
+                "store, store_order, credentials, ca, certificate, key, "
+                "token_file, arbiter_id, proxy, on_failure, output_on_failure "
+                "and log",
                 node->name);
         if (node->kind == HF_YAML_LIST && strcmp(node->name, "store") == 0) {
             config->store = join_list(node);

@@ -23,6 +23,9 @@ enum { HF_CREDENTIALS_PATH_SIZE = 2 * PATH_MAX };
 /* The settings. A member is NULL if the file does not set it. */
 struct hf_config {
     char *store; /* in the same format as --store */
+    /* Which address of the store is asked first: "random", which is the
+     * default, or "listed". */
+    char *store_order;
     /* The CA that signs the certificates of arbiters, this machine's
      * certificate, and its private key. Each is either PEM text or the path of
      * a PEM file. */

@@ -403,7 +403,8 @@ static enum hf_err renew_certificate(struct hf_sys *sys,
                                      struct hf_error *error)
 {
     const struct access private = {(uid_t)-1, (gid_t)-1, 0600};
-    const struct hf_open_options options = {.store = config->store};
+    const struct hf_open_options options = {.store = config->store,
+                                            .keeps_order = true};
     struct hf_request request = {.kind = HF_REQUEST_HOST_RENEW};
     char path[HF_CREDENTIALS_PATH_SIZE];
     struct hf_transport *transport;

@@ -25,6 +25,10 @@ struct hf_open_options {
     struct hf_span lock_limit;
     bool read_only; /* never create or change anything in the store */
     bool is_strict; /* as in hf_sqlite_options */
+    /* Begin at the first arbiter, whatever the setting store_order says. Each
+     * arbiter has its own history, so tools for people use this to give the
+     * same answer each time. */
+    bool keeps_order;
 };
 
 /* The store that the user has named, and where the name came from. */

@@ -131,12 +131,16 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
         plan.retry_for = RETRY_BRIEF;
         break;
     case HF_RETRIES_PATIENT:
+        /* Even a read may have to wait here, because it is the first request of
+         * a job, and all hosts begin their handshakes in the same second. */
+        plan.hedge_after = HEDGE_WRITE;
         break;
     case HF_RETRIES_LEASE:
         if (!request->needed_by.ns)
             break;
         plan.timeout = hf_span_max(left, RENEW_TIMEOUT_MIN);
         plan.hedge_after.ns = plan.timeout.ns / HF_RETRY_SLOTS;
+        plan.is_urgent = true;
         /* Try each address only once. The session has to learn of a failure,
          * and schedules the retry itself. */
         plan.retry_for.ns = 0;

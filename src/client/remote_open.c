@@ -36,28 +36,55 @@ static enum hf_err connect_socket(const char *store,
                                 "out of memory or file descriptors");
 }
 
-static enum hf_err connect_https(struct hf_sys *sys, const char *store,
+/* Spread the hosts over the arbiters, although they all have the same list. */
+static void begin_at_random_address(struct hf_sys *sys,
+                                    struct hf_endpoints *endpoints)
+{
+    uint32_t number;
+
+    if (endpoints->count > 1 && !sys->random(sys, &number, sizeof(number)))
+        endpoints->current = number % endpoints->count;
+}
+
+static enum hf_err connect_https(struct hf_sys *sys,
+                                 const struct hf_open_options *options,
                                  struct hf_http_client **http,
                                  struct hf_error *error)
 {
     struct hf_config config;
     enum hf_err err = hf_config_read(sys, hf_config_file(), &config, error);
+    bool is_ordered =
+        options->keeps_order ||
+        (config.store_order && strcmp(config.store_order, "listed") == 0);
 
     if (!err)
         err = hf_config_read_credentials(hf_config_file(), &config, error);
     if (!err)
-        err = hf_https_client_new(store, &config, http, error);
+        err = hf_https_client_new(options->store, &config, http, error);
+    if (!err && !is_ordered)
+        begin_at_random_address(sys, &(*http)->endpoints);
     hf_config_clear(&config);
     return err;
+}
+
+static enum hf_err connect_store(struct hf_sys *sys,
+                                 const struct hf_open_options *options,
+                                 struct hf_http_client **http,
+                                 struct hf_error *error)
+{
+    return strncmp(options->store, "https:", 6) == 0
+               ? connect_https(sys, options, http, error)
+               : connect_socket(options->store, http, error);
 }
 
 enum hf_err hf_remote_connect(struct hf_sys *sys, const char *store,
                               struct hf_http_client **http,
                               struct hf_error *error)
 {
-    return strncmp(store, "https:", 6) == 0
-               ? connect_https(sys, store, http, error)
-               : connect_socket(store, http, error);
+    const struct hf_open_options options = {.store = store,
+                                            .keeps_order = true};
+
+    return connect_store(sys, &options, http, error);
 }
 
 enum hf_err hf_remote_open(struct hf_sys *sys,
@@ -69,7 +96,7 @@ enum hf_err hf_remote_open(struct hf_sys *sys,
         hf_lease_file_make, hf_lease_file_end, hf_owner_id_read};
     const char *store = options->store;
     struct hf_http_client *http = NULL;
-    enum hf_err err = hf_remote_connect(sys, store, &http, error);
+    enum hf_err err = connect_store(sys, options, &http, error);
 
     if (!http)
         return err;

@@ -202,6 +202,7 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
 @test "if the first address stops answering, renewals go to the next" {
     https_start
     enroll web1 "$port"
+    echo 'store_order: listed' >>web1.yaml
     first=$port
     # The job gets its lock from a second arbiter, which has the same CA but its own
     # database. The first arbiter does not know the job's session. So if lockrun reports

@@ -83,6 +83,7 @@ for fd in map(int, os.listdir("/proc/self/fd")):
     echo "arbiters: [localhost:1, localhost:$port]" >arbiter.yaml
     arbiter enroll web1 "${own[@]}" --config=arbiter.yaml --address="localhost:$port"
     grep -x "store: https://localhost:1,https://localhost:$port" web1.yaml
+    echo 'store_order: listed' >>web1.yaml
     export HOLDFAST_CONFIG=$D/web1.yaml
     lockrun --key=a/b -- true
     ends 2 'failure  arbiter      https://localhost:1: ' lockctl doctor

@@ -53,6 +53,7 @@ make_certificate() {
         echo "${part%:*}: |"
         sed 's/^/  /' "$D/${part#*:}.pem"
     done >"$D/host.yaml"
+    echo 'store_order: listed' >>"$D/host.yaml"
     chmod 600 "$D/host.yaml"
 }
 from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }

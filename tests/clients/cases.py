@@ -200,6 +200,16 @@ def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
     assert turns <= 3, f"the releases have timed out in {turns} turns"
 
 
+@case("L2")
+def silent_arbiters_get_few_attempts(scene):
+    scene.proxy.rule = scene.proxy.silence
+    scene.client(ttl=60).begin(scene.key)
+    [first, *_] = until("the client asks", scene.proxy.seen)
+    # The attempts begin after at least 0, 3, 9, 15 and 21 s, and the request ends after 25 s.
+    time.sleep(25)
+    assert len(scene.proxy.seen(first.kind)) <= 5
+
+
 @case("L1")
 def a_try_without_any_arbiter_ends_as_unavailable(scene):
     scene.proxy.rule = lambda _: DROP
@@ -448,6 +458,17 @@ def errors_of_one_address_lead_to_the_next(scene):
         )
         client.hold(scene.key)
         assert client.release(scene.key) == "ok"
+
+
+@case("L1")
+def clients_begin_at_different_addresses(scene):
+    for _ in range(30):  # by chance, this fails once in 500 million runs
+        client = scene.client(ttl=60, settings={"credentials": "host.pem", "store_order": None})
+        client.hold(scene.key)
+        assert client.release(scene.key) == "ok"
+        if {each.index for each in scene.proxy.seen("acquire")} == {0, 1}:
+            return
+    raise AssertionError("all clients have asked the same arbiter")
 
 
 @case("L2")

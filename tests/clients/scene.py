@@ -165,7 +165,9 @@ class Scene(ExitStack):
     def client(self, ttl=8, lock_class="fenced", store=None, can_suspend=False, settings=None):
         """Starts a client on a host that is enrolled with the proxy, or with `store`."""
         config = self.folder / f"holdfast{len(self.clients)}.yaml"
-        settings = {"store": store or self.proxy.urls} | (settings or {"credentials": "host.pem"})
+        addresses = {"store": store or self.proxy.urls, "store_order": "listed"}
+        settings = addresses | (settings or {"credentials": "host.pem"})
+        settings = {name: value for name, value in settings.items() if value is not None}
         config.write_text(json.dumps(settings, default=str))
         command = [*self._adapter, lock_class, str(ttl * 1000), self._sessions]
         # https_proxy names a dead address, because clients must ignore that variable.

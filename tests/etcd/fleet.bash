@@ -78,6 +78,7 @@ enroll() {
     local host=$1 name urls=
     for name in "${@:2}"; do urls+=,https://127.0.0.1:${port_of[$name]}; done
     echo "store: ${urls#,}" >"$host.yaml"
+    echo 'store_order: listed' >>"$host.yaml"
     printf '%s: |\n%s\n' ca "$(sed 's/^/  /' ca.pem)" \
         certificate "$(sed 's/^/  /' "$host.pem")" key "$(sed 's/^/  /' "$host.key")" >>"$host.yaml"
 }

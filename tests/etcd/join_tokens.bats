@@ -50,5 +50,6 @@ race() {
     done
     exits 77 taken joins web2 "$(lockctl join-token create)" --name=web1
     at web1 lockctl host renew
+    echo 'store_order: listed' >>web1/holdfast.yaml
     at web1 lockrun -w 30 --key=t/k -- true
 }

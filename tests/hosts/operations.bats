@@ -64,6 +64,7 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
 
 @test "a server that is lost can be replaced" {
     power_off s3
+    on web1 'echo "store_order: listed" >>/etc/holdfast/holdfast.yaml'
     on web1 'lockrun --store=https://s3:7420,https://s2:7420 --key=jobs/failover -- true'
     power_on s3
     within 300 is_up s3

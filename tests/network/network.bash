@@ -35,6 +35,7 @@ network_setup() {
     export HOLDFAST_CONFIG=$D/web1.yaml HOLDFAST_RULES=$D/rules XDG_STATE_HOME=$D/home
     within 60 test -e ready
     enroll web1
+    echo 'store_order: listed' >>web1.yaml
 }
 
 # Makes arbiter_run start the arbiter inside the namespaces.

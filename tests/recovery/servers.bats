@@ -42,6 +42,7 @@ restore_by_guide() {
     on web1 'dpkg -i packages/holdfast_*.deb'
     guide 'Set up'
     guide 'Enroll a host'
+    on web1 'echo "store_order: listed" >>/etc/holdfast/holdfast.yaml'
     recipe docs/cron.md 'persons:' | on s1 'sh -e'
 }
 

@@ -6,6 +6,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "api/wire.h"
 #include "client/remote.h"
@@ -421,6 +422,33 @@ static void every_request_gets_past_a_dead_address(void **state)
     }
 }
 
+static void a_silent_arbiter_delays_a_start_by_3_to_4_seconds(void **state)
+{
+    int64_t earliest = NEVER, latest = 0;
+
+    (void)state;
+    for (uint64_t seed = 0; seed < 50; seed++) {
+        begin(3, 60000);
+        world.http.endpoints.random = seed;
+        world.faults[0] = SILENT;
+        assert_int_equal(run(60000), HF_SESSION_GRANTED);
+        earliest = MIN(earliest, world.now - START);
+        latest = MAX(latest, world.now - START);
+    }
+    assert_in_range(earliest, 3000, 3250);
+    assert_in_range(latest, 3750, 4010);
+}
+
+static void L31_busy_arbiters_get_few_attempts(void **state)
+{
+    (void)state;
+    begin(3, 180000);
+    world.delay = 17000;
+    assert_int_equal(run(16999), HF_SESSION_NO_EVENT);
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(world.requests[i], 1);
+}
+
 static void a_waiter_leaves_a_silent_arbiter(void **state)
 {
     (void)state;
@@ -561,6 +589,8 @@ int main(void)
         cmocka_unit_test(no_error_of_a_proxy_hides_the_next_address),
         cmocka_unit_test(a_job_leaves_a_cut_off_arbiter_behind_a_balancer),
         cmocka_unit_test(every_request_gets_past_a_dead_address),
+        cmocka_unit_test(a_silent_arbiter_delays_a_start_by_3_to_4_seconds),
+        cmocka_unit_test(L31_busy_arbiters_get_few_attempts),
         cmocka_unit_test(a_waiter_leaves_a_silent_arbiter),
         cmocka_unit_test(an_approval_is_never_sent_twice),
         cmocka_unit_test(a_refusal_outweighs_a_dead_address),

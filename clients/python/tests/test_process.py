@@ -182,8 +182,9 @@ class Process(WithArbiter):
         store = ",".join(f"https://127.0.0.1:{each.getsockname()[1]}" for each in servers)
         with holdfast.Client(store, config="none") as client:
             self.assertRaises(holdfast.Unavailable, client.lock(KEY).acquire, timeout=2.5)
-        servers[1].setblocking(False)
-        servers[1].accept()[0].close()
+        for server in servers:
+            server.setblocking(False)
+            server.accept()[0].close()
 
     def test_L59_client_needs_nothing_that_only_linux_has(self) -> None:
         pem = f"{self.arbiter.folder}/own.pem"

@@ -22,6 +22,7 @@ setup() {
     cd "$D"
     export HOLDFAST_CONFIG=$D/holdfast.yaml
     echo 'credentials: host.pem' >holdfast.yaml
+    echo 'store_order: listed' >>holdfast.yaml
     cat "$BATS_FILE_TMPDIR"/{host,ca,key}.pem >host.pem
     chmod 600 host.pem
     etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'

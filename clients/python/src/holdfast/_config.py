@@ -53,6 +53,14 @@ def addresses(given: str | None, path: Path) -> list[str]:
     return urls
 
 
+def has_random_order(path: Path) -> bool:
+    """Tells whether a client begins at a random address, and not at the first one (L1)."""
+    order = str(read_settings(path).get("store_order", "random"))
+    if order not in ("random", "listed"):
+        raise ConfigError(f"{path}: store_order must be one of: random, listed")
+    return order == "random"
+
+
 def _read_pem(setting: str) -> str:
     """Returns the PEM text of a setting, which is that text or the path of a file with it."""
     return setting if not setting or "-----BEGIN" in setting else Path(setting).read_text()

@@ -3,13 +3,14 @@
 
 import atexit
 import os
+import secrets
 import sys
 import threading
 import weakref
 from collections.abc import Callable
 from typing import Self
 
-from ._config import addresses, config_path
+from ._config import addresses, config_path, has_random_order
 from ._core import Core, running_cores
 from ._endpoint import Endpoint
 from ._errors import Closed, ConfigError
@@ -42,7 +43,13 @@ class Runtime:
     def configured(cls, store: str | None, config: str | os.PathLike[str] | None) -> Self:
         path = config_path(config)
         found = addresses(store, path)
-        runtime = cls(lambda: [Endpoint(address, path) for address in found])
+        is_random = len(found) > 1 and has_random_order(path)
+
+        def make_endpoints() -> list[Endpoint]:
+            first = secrets.randbelow(len(found)) if is_random else 0
+            return [Endpoint(address, path) for address in found[first:] + found[:first]]
+
+        runtime = cls(make_endpoints)
         # Load the credentials now, so that bad ones are reported at once. Later they would look
         # like an outage.
         Endpoint(found[0], path).pool()

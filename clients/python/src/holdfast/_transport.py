@@ -4,6 +4,7 @@
 import asyncio
 import logging
 import math
+import random
 
 import httpx
 
@@ -14,8 +15,11 @@ from ._log import BackgroundLog
 
 RETRY_FOR = 10.0  # seconds for which failures are retried; longer than the restart of an arbiter
 TIME_LIMIT = 25.0  # seconds to wait if no arbiter answers at all
-_RETRY_PAUSE = 0.5
+_BACKOFF_FIRST = 0.05
+_BACKOFF_MAX = 2.0
 _RETRY_AFTER_MAX = 4.0
+# The program may have given the usual generator the same seed on all hosts.
+_random = random.SystemRandom()
 
 
 def is_done(answer: Answer) -> bool:
@@ -70,6 +74,7 @@ class _Call:
         # The attempts in progress, each with the index of its endpoint.
         self._open: dict[asyncio.Task[Answer], int] = {}
         self._failures = 0
+        self._backoff = _BACKOFF_FIRST
         self._has_401 = False
         self._causes: dict[str, str] = {}  # for each address, its last failure
         self._code = ""
@@ -97,7 +102,17 @@ class _Call:
         self._causes.setdefault(endpoint.address, "no answer")
         self._open[asyncio.create_task(endpoint.send(self._request))] = self._next
         self._next = (self._next + 1) % len(self._transport.endpoints)
-        self._next_at = now() + self._request.poll + self._request.hedge_after
+        self._next_at = now() + self._request.poll + self._hedge_delay()
+
+    def _hedge_delay(self) -> float:
+        """Returns how long the open attempts may stay unanswered before the next one begins.
+
+        The more arbiters are silent, the likelier it is that they are busy, so the delay grows.
+        """
+        if self._request.is_renewal:
+            return self._request.hedge_after
+        silent = len(set(self._open.values()))
+        return silent * self._request.hedge_after * _random.uniform(0.75, 1)
 
     async def _wait(self, seconds: float) -> set[asyncio.Task[Answer]]:
         if not self._open:
@@ -156,7 +171,9 @@ class _Call:
         if self._failures % len(self._transport.endpoints):
             self._next_at = now()
         elif not self._request.is_renewal and now() - self._began < RETRY_FOR:
-            self._next_at = now() + min(max(_RETRY_PAUSE, retry_after), _RETRY_AFTER_MAX)
+            pause = min(retry_after, _RETRY_AFTER_MAX) + self._backoff * _random.uniform(0.5, 1)
+            self._next_at = min(now() + pause, self._began + RETRY_FOR)
+            self._backoff = min(2 * self._backoff, _BACKOFF_MAX)
         elif not self._open:
             self._next_at = math.inf
 
