@@ -12,10 +12,9 @@
 
 static bool find_sibling(const char *name, char path[PATH_MAX])
 {
-    ssize_t size = readlink("/proc/self/exe", path, PATH_MAX);
-    char *slash = size > 0 ? memrchr(path, '/', (size_t)size) : NULL;
+    char *slash = hf_own_path(path) ? strrchr(path, '/') : NULL;
 
-    if (!slash || (size_t)size + strlen(name) >= PATH_MAX)
+    if (!slash || strlen(path) + strlen(name) >= PATH_MAX)
         return false;
     memcpy(slash + 1, name, strlen(name) + 1);
     return access(path, X_OK) == 0;
