@@ -178,6 +178,43 @@ static void a_store_lock_held_too_long_names_the_process(void **state)
     lab_close(store);
 }
 
+static int busy_waits; /* how many more waits see a write to the database */
+static int waits;
+
+static int lock_behind_writers(struct hf_sys *sys, int fd,
+                               enum hf_lock_mode mode, struct hf_span limit)
+{
+    const struct timespec times[2] = {{0}, {.tv_sec = busy_waits}};
+
+    (void)sys;
+    (void)mode;
+    if (limit.ns) {
+        waits++;
+        if (busy_waits-- > 0)
+            must(futimens(fd, times) == 0);
+    }
+    return -ETIMEDOUT;
+}
+
+static void the_store_lock_is_waited_for_while_others_commit(void **state)
+{
+    static const struct {
+        int busy_waits;
+        int waits;
+    } cases[] = {{0, 1}, {3, 4}, {1000, 30}};
+    struct lab *lab = *state;
+    struct hf_store *store = open_for(lab, 50);
+
+    lab->fake.sys.lock = lock_behind_writers;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        busy_waits = cases[i].busy_waits;
+        waits = 0;
+        expect_shut_out(lab, store, "could not be locked");
+        assert_int_equal(waits, cases[i].waits);
+    }
+    lab_close(store);
+}
+
 static void a_commit_record_held_too_long_is_named_itself(void **state)
 {
     struct lab *lab = *state;
@@ -282,6 +319,13 @@ static int note_limit(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
     return sys->try_lock(sys, fd, mode);
 }
 
+/* Like note_limit, for a lock that can be had only by waiting. */
+static int note_limit_of_wait(struct hf_sys *sys, int fd,
+                              enum hf_lock_mode mode, struct hf_span limit)
+{
+    return limit.ns ? note_limit(sys, fd, mode, limit) : -ETIMEDOUT;
+}
+
 static void a_request_waits_no_longer_than_it_may(void **state)
 {
     struct lab *lab = *state;
@@ -302,6 +346,7 @@ static void a_request_waits_no_longer_than_it_may(void **state)
     longest_wait_ms = -1;
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_COMMITTED);
     assert_int_equal(longest_wait_ms, 0);
+    lab->fake.sys.lock = note_limit_of_wait;
     assert_true(lab_take(lab, store, "other", 0));
     assert_int_equal(longest_wait_ms, 10000);
     hf_store_request_clear(&request);
@@ -774,6 +819,7 @@ int main(void)
         LAB_TEST(locks_that_fail_when_tried_are_found),
         LAB_TEST(remote_file_systems_are_refused_by_name),
         LAB_TEST(a_store_lock_held_too_long_names_the_process),
+        LAB_TEST(the_store_lock_is_waited_for_while_others_commit),
         LAB_TEST(a_commit_record_held_too_long_is_named_itself),
         LAB_TEST(the_holder_of_a_file_with_the_same_number_is_not_named),
         LAB_TEST(a_request_waits_no_longer_than_it_may),

@@ -16,7 +16,8 @@ struct hf_sqlite_options {
      * path. */
     const char *path;
     /* How long to wait for the store lock, which other processes hold during
-     * their transactions. */
+     * their transactions. Unless `read_only` is set, the wait is repeated, up
+     * to 30 times in all, as long as other processes commit. */
     struct hf_span lock_limit;
     /* Open what exists and change nothing: do not create or repair anything. A
      * store that does not exist then looks like an empty one. */
@@ -29,7 +30,7 @@ struct hf_sqlite_options {
 /*
  * Open a store in embedded mode. Unless `read_only` is set, the store is
  * created if it does not exist. The caller owns *store and closes it with
- * ops->close. Blocks for up to `lock_limit`.
+ * ops->close. May block; see `lock_limit`.
  *
  * Errors: UNAVAILABLE (the path cannot be used, its locks do not work, or
  * another process held the store lock too long), DENIED (owner or mode),

@@ -34,6 +34,8 @@ enum {
     TRIES_MAX = 12,
     /* How long to wait for other programs that hold SQLite's own locks. */
     BUSY_MS = 2000,
+    /* How many times a writer waits for `lock_limit` while others commit. */
+    WAITS_MAX = 30,
     NEW_BYTES_MAX = 65536
 };
 
@@ -67,15 +69,51 @@ static bool fail_locks(struct hf_sqlite *sq, const char *path, int errnum)
                       path, remedy);
 }
 
+/* Return the modification time of the database, or zero if it is unknown. */
+static struct timespec last_write(struct hf_sqlite *sq)
+{
+    struct stat about;
+
+    if (sq->sys->fstat(sq->sys, sq->db_file.fd, &about))
+        return (struct timespec){0};
+    return about.st_mtim;
+}
+
+/*
+ * Lock `fd` exclusively, and give up when nobody has written the database
+ * during a wait of `limit`. The limit is meant for a process that is stuck with
+ * the lock, not for many that take it in turn. Returns 0 or -errno.
+ */
+static int lock_unless_stuck(struct hf_sqlite *sq, int fd, struct hf_span limit)
+{
+    int got = sq->sys->lock(sq->sys, fd, HF_LOCK_EXCLUSIVE, hf_span_ms(0));
+    struct timespec before = {.tv_nsec = -1};
+
+    for (int waits = 0; got == -ETIMEDOUT && waits < WAITS_MAX; waits++) {
+        struct timespec written = last_write(sq);
+
+        if (written.tv_sec == before.tv_sec &&
+            written.tv_nsec == before.tv_nsec)
+            break;
+        before = written;
+        got = sq->sys->lock(sq->sys, fd, HF_LOCK_EXCLUSIVE, limit);
+    }
+    return got;
+}
+
 static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
                       const char *path)
 {
     struct hf_span limit = hf_span_ms(wait_limit_ms(sq));
     char who[HF_SQLITE_HOLDER_SIZE];
-    int got = sq->sys->lock(
-        sq->sys, file->fd,
-        sq->db.read_only ? HF_LOCK_SHARED : HF_LOCK_EXCLUSIVE, limit);
+    int got;
 
+    if (sq->db.read_only)
+        got = sq->sys->lock(sq->sys, file->fd, HF_LOCK_SHARED, limit);
+    else if (sq->block_until.ns)
+        got = sq->sys->lock(sq->sys, file->fd, HF_LOCK_EXCLUSIVE, limit);
+    else
+        got = lock_unless_stuck(sq, file->fd, limit);
     file->is_locked = !got;
     if (got != -ETIMEDOUT)
         return !got || fail_locks(sq, path, -got);
