@@ -139,8 +139,6 @@ struct hf_acquire {
     /* The store could not carry out our last request. So the waiter sleeps
      * until its next poll without watching its row. */
     bool skips_watch;
-    /* Seconds that are added between polls because the queue is long. */
-    uint8_t extra_poll_s;
     unsigned retries;
     /* A new waiter polls at short intervals at first. This counts those
      * polls. */

@@ -37,13 +37,6 @@ enum { RETRIES_MAX = 12 };
  */
 enum { FAR_BACK_FACTOR = 4 };
 /*
- * On a local store each waiter is a process that polls by itself. The waiters
- * far back in a long queue poll less often, so that together they make about
- * CROWD_POLLS polls a second. For this, a waiter lengthens its pause by up to
- * about CROWD_MAX_S seconds.
- */
-enum { CROWD_POLLS = 64, CROWD_MAX_S = 120 };
-/*
  * The polls for all keys of one core are limited to about this many a second.
  */
 enum { SERVICE_POLLS = 2000 };
@@ -72,22 +65,8 @@ static struct hf_span poll_after(struct hf_waiter *waiter, size_t keys)
              waiter->early_polls < EARLY_POLLS)
         return hf_span_ms(FIRST_POLL_MS << waiter->early_polls++);
     if (waiter->is_far_back)
-        ms *= FAR_BACK_FACTOR + waiter->extra_poll_s;
+        ms *= FAR_BACK_FACTOR;
     return hf_span_ms(ms);
-}
-
-/*
- * On a local store, lengthen the pause between polls according to the length of
- * the queue.
- */
-static void adapt_poll_rate(struct hf_op *op,
-                            const struct hf_acquire_seen *seen)
-{
-    uint64_t seconds = seen->waits ? seen->waits->count / CROWD_POLLS : 0;
-
-    if (op->core->options.traits.local)
-        op->u.acquire.extra_poll_s =
-            (uint8_t)(seconds < CROWD_MAX_S ? seconds : CROWD_MAX_S);
 }
 
 /*
@@ -164,7 +143,6 @@ void hf_wait_enqueued(struct hf_op *op)
     else
         seen = (struct hf_acquire_seen){.epoch = hf_txn_record(&op->txn, 0),
                                         .session = hf_txn_record(&op->txn, 1)};
-    adapt_poll_rate(op, &seen);
     if (!op->txn.branch.held) {
         /* The epoch or session record has changed, or the client has withdrawn
          * this request. */
@@ -224,7 +202,6 @@ static struct hf_waiter *save_waiter(struct hf_op *op)
     waiter->read_revision = acquire->read_revision;
     waiter->mode = acquire->mode;
     waiter->early_polls = acquire->early_polls;
-    waiter->extra_poll_s = acquire->extra_poll_s;
     waiter->is_far_back = acquire->is_far_back;
     waiter->ahead_count = acquire->ahead_count;
     memcpy(waiter->grant, acquire->grant, sizeof(waiter->grant));
@@ -269,7 +246,6 @@ static struct hf_op *restore_waiter(struct hf_core *core,
     acquire->read_revision = waiter->read_revision;
     acquire->mode = waiter->mode;
     acquire->early_polls = waiter->early_polls;
-    acquire->extra_poll_s = waiter->extra_poll_s;
     acquire->is_far_back = waiter->is_far_back;
     acquire->ahead_count = waiter->ahead_count;
     memcpy(acquire->grant, waiter->grant, sizeof(acquire->grant));
@@ -305,6 +281,25 @@ static void wake_first(struct hf_core *core, struct hf_wait_queue *queue)
         hf_timers_set(timers_of(core), &queue->first->timer, core->now);
 }
 
+static void schedule_poll(struct hf_core *core, struct hf_waiter *waiter)
+{
+    struct hf_span pause = poll_after(waiter, core->queues.keys);
+
+    hf_timers_set(timers_of(core), &waiter->timer,
+                  hf_time_min(waiter->until, hf_time_add(core->now, pause)));
+}
+
+/*
+ * Return whether the waiter needs no polls while it has a watch. The poll of a
+ * waiter far back only removes dead waiters, and some stores report when that
+ * is needed.
+ */
+static bool relies_on_watch(const struct hf_core *core,
+                            const struct hf_waiter *waiter)
+{
+    return waiter->is_far_back && core->options.traits.watches_queues;
+}
+
 void hf_wait_sleep(struct hf_op *op)
 {
     struct hf_core *core = op->core;
@@ -330,11 +325,8 @@ void hf_wait_sleep(struct hf_op *op)
         hf_send_cancel(core, &queue->watch);
         wake_first(core, queue);
     } else if (queue->first == waiter) {
-        struct hf_span pause = poll_after(waiter, core->queues.keys);
-
-        hf_timers_set(
-            timers_of(core), &waiter->timer,
-            hf_time_min(waiter->until, hf_time_add(core->now, pause)));
+        if (skips_watch || !relies_on_watch(core, waiter))
+            schedule_poll(core, waiter);
         if (!skips_watch)
             watch(core, queue);
     }
@@ -370,9 +362,12 @@ void hf_wait_gone(struct hf_core *core, struct hf_request *request)
 
 void hf_wait_changed(struct hf_core *core, struct hf_wait_queue *queue)
 {
-    if (queue->watch.store.outcome != HF_OUTCOME_FAILED && queue->first &&
-        queue->first->asleep)
+    if (!queue->first || !queue->first->asleep)
+        return;
+    if (queue->watch.store.outcome != HF_OUTCOME_FAILED)
         hf_wait_wake(core, queue->first);
+    else if (relies_on_watch(core, queue->first))
+        schedule_poll(core, queue->first);
 }
 
 void hf_wait_over(struct hf_op *op)
@@ -555,7 +550,6 @@ void hf_wait_polled(struct hf_op *op)
         return;
     }
     hf_acquire_get_reads(op, &seen);
-    adapt_poll_rate(op, &seen);
     op->u.acquire.read_revision = store->revision;
     revision = hf_acquire_granted_at(op, &seen);
     if (revision && hf_seal_agrees(op->core, seen.epoch)) {

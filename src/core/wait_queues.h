@@ -63,7 +63,6 @@ struct hf_waiter {
     bool is_far_back;
     uint8_t ahead_count;
     uint8_t early_polls;
-    uint8_t extra_poll_s;
     enum hf_mode mode;
     struct hf_request *request; /* NULL if the client has gone */
     /*

@@ -622,6 +622,10 @@ struct hf_store_traits {
      * current epoch is missing or outdated, src/core may write that key without
      * waiting for an operator. */
     bool keeps_epoch;
+    /* A WATCH with HF_WAKE_CHANGED_OR_FIRST is answered within seconds once no
+     * key ahead of it in the queue has a live, unexpired lease, even if a
+     * wake-up is lost. So its caller need not poll. */
+    bool watches_queues;
     bool shows_all_leases; /* LEASE_SHOW accepts HF_LEASE_ALL */
     /* Estimates, without a request to the store, whether `key` exists on a
      * lease (1) or not (0). If `key` ends with "//", it estimates the number of

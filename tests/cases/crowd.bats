@@ -68,6 +68,30 @@ teardown() { lockrun_teardown; }
     [ ! -s err ]
 }
 
+@test "L33: a waiter far back makes no transactions, and runs when all ahead of it are killed" {
+    holds a t/n/k
+    ahead=("$started")
+    for n in {1..15}; do
+        begins -w 600 -- sleep 600
+        ahead=("$started" "${ahead[@]}")
+    done
+    within 60 says '"waiting":15,' lockctl show t/n/k --json
+    : >calls
+    ASAN_OPTIONS=detect_leaks=0 strace -o calls -e flock,mknodat \
+        lockrun --key t/n/k -w 120 -- touch ran 3>&- &
+    last=$!
+    pids+=("$last")
+    # The waiter creates its FIFO in the transaction that registers its watch, which then
+    # unlocks two files. Each check of the predecessor tries a shared lock.
+    since_watch() { sed '1,/^mknodat/d' calls | grep -c "$1"; }
+    has_checked_twice() { [ "$(since_watch LOCK_SH)" -ge 2 ]; }
+    within 60 has_checked_twice
+    [ "$(since_watch LOCK_UN)" = 2 ]
+    kill -9 "${ahead[@]}"
+    wait "$last"
+    [ -e ran ]
+}
+
 @test "32 waiters get the key in the order in which they came" {
     holds a t/n/k
     holder=$started

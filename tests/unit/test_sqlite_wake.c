@@ -469,10 +469,139 @@ static void a_waiter_is_woken_when_it_becomes_the_first(void **state)
     lab_close(writer);
 }
 
+/* ---- a crowd of waiters ---- */
+
+struct waiter {
+    struct hf_store *store; /* NULL once the waiter is dead */
+    hf_lease_id lease;
+    char key[16];
+    struct hf_store_request watch;
+};
+
+/* Queue `count` waiters. All but the first watch their rows. */
+static struct waiter *queue_up(struct lab *lab, int count)
+{
+    struct waiter *crowd = calloc((size_t)count, sizeof(*crowd));
+
+    must(crowd);
+    for (int i = 0; i < count; i++) {
+        struct waiter *waiter = &crowd[i];
+
+        /* The order of the keys is not that of the queue. */
+        snprintf(waiter->key, sizeof(waiter->key), "q//%03d", count - i);
+        waiter->store = lab_open(lab);
+        waiter->lease = lab_grant(lab, waiter->store, 60000);
+        waiter->watch = (struct hf_store_request){
+            .kind = HF_STORE_WATCH,
+            .prefix = {waiter->key, strlen(waiter->key)},
+            .after = lab_put(lab, waiter->store, waiter->key, waiter->lease),
+            .wake = HF_WAKE_CHANGED_OR_FIRST};
+        if (i > 0)
+            hf_store_submit(waiter->store, &waiter->watch, lab->fake.steady);
+    }
+    return crowd;
+}
+
+static void kill_waiter(struct waiter *waiter)
+{
+    if (waiter->store)
+        lab_close(waiter->store);
+    waiter->store = NULL;
+    hf_store_request_clear(&waiter->watch);
+}
+
+static void free_crowd(struct waiter *crowd, int count)
+{
+    for (int i = 0; i < count; i++)
+        kill_waiter(&crowd[i]);
+    free(crowd);
+}
+
+/*
+ * Let ten seconds pass, after which `count` waiters renew and poll. Check how
+ * many transactions they make, and that only `woken` (or nobody) is answered.
+ */
+static void expect_round(struct lab *lab, struct waiter *crowd, int count,
+                         unsigned transactions, const struct waiter *woken)
+{
+    lab->fake.steady = hf_time_add(lab->fake.steady, hf_span_ms(10000));
+    sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0);
+    for (struct waiter *waiter = crowd; waiter < crowd + count; waiter++) {
+        if (!waiter->store)
+            continue;
+        assert_int_equal(lab_renew(lab, waiter->store, waiter->lease),
+                         HF_OUTCOME_COMMITTED);
+        assert_int_equal(next(lab, waiter->store) != NULL, waiter == woken);
+    }
+    /* The store lock consists of two file locks. */
+    assert_int_equal(lab->fake.count[FAKE_UNLOCK], 2 * transactions);
+}
+
+static void L33_a_waiting_crowd_makes_no_transactions(void **state)
+{
+    struct lab *lab = *state;
+    struct waiter *crowd = queue_up(lab, 100);
+    struct hf_store *other = lab_open(lab);
+
+    for (int round = 0; round < 9; round++) {
+        (void)lab_put(lab, other, "other", 0);
+        assert_int_equal(lab_release(lab, other, "other"),
+                         HF_OUTCOME_COMMITTED);
+        expect_round(lab, crowd, 100, 0, NULL);
+    }
+    lab_close(other);
+    free_crowd(crowd, 100);
+}
+
+static void killed_waiters_concern_only_the_next_one(void **state)
+{
+    struct lab *lab = *state;
+    struct waiter *crowd = queue_up(lab, 20);
+
+    for (int i = 1; i < 10; i++)
+        kill_waiter(&crowd[i]);
+    expect_round(lab, crowd, 20, 1, NULL);
+    expect_round(lab, crowd, 20, 0, NULL);
+    kill_waiter(&crowd[0]);
+    expect_round(lab, crowd, 20, 1, &crowd[10]);
+    /* If the dead rows stay, the answer is repeated, but not at once. */
+    hf_store_submit(crowd[10].store, &crowd[10].watch, lab->fake.steady);
+    assert_null(next(lab, crowd[10].store));
+    expect_round(lab, crowd, 20, 1, &crowd[10]);
+    free_crowd(crowd, 20);
+}
+
+static void stopped_waiters_count_until_their_leases_expire(void **state)
+{
+    struct lab *lab = *state;
+    struct waiter *crowd = queue_up(lab, 20);
+
+    for (int round = 0; round < 5; round++)
+        expect_round(lab, crowd + 10, 10, 0, NULL);
+    expect_round(lab, crowd + 10, 10, 1, &crowd[10]);
+    free_crowd(crowd, 20);
+}
+
+static void a_live_process_that_has_left_the_queue_does_not_count(void **state)
+{
+    struct lab *lab = *state;
+    struct waiter *crowd = queue_up(lab, 3);
+
+    kill_waiter(&crowd[0]);
+    assert_int_equal(lab_release(lab, crowd[1].store, crowd[1].key),
+                     HF_OUTCOME_COMMITTED);
+    expect_round(lab, crowd + 2, 1, 1, &crowd[2]);
+    free_crowd(crowd, 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         LAB_TEST(a_waiter_is_woken_when_it_becomes_the_first),
+        LAB_TEST(L33_a_waiting_crowd_makes_no_transactions),
+        LAB_TEST(killed_waiters_concern_only_the_next_one),
+        LAB_TEST(stopped_waiters_count_until_their_leases_expire),
+        LAB_TEST(a_live_process_that_has_left_the_queue_does_not_count),
         LAB_TEST(a_writer_wakes_a_watcher),
         LAB_TEST(a_watcher_that_was_kept_out_is_woken_again),
         LAB_TEST(fd_is_constant_and_may_be_asked_for_late),

@@ -264,8 +264,10 @@ enum hf_err hf_sqlite_open(struct hf_sys *sys,
     if (!sq)
         return hf_error_set(error, HF_ERR_NOMEM, "no memory for a store");
     sq->db = (struct hf_db){.store.ops = &ops, .mode = &mode, .sys = sys};
-    sq->db.store.traits = (struct hf_store_traits){
-        .cheap_conflict = true, .local = true, .keeps_epoch = true};
+    sq->db.store.traits = (struct hf_store_traits){.cheap_conflict = true,
+                                                   .local = true,
+                                                   .keeps_epoch = true,
+                                                   .watches_queues = true};
     sq->db.read_only = options->read_only;
     sq->sys = sys;
     sq->pid = getpid();

@@ -211,6 +211,13 @@ struct hf_sqlite {
 
     /* when to check the watches even without a wake-up */
     struct hf_time poll_at;
+    /* If our only watch is that of a waiter: its predecessor (predecessor.h).
+     * Otherwise, or if it has none, `lease` is 0. */
+    struct hf_sqlite_predecessor {
+        hf_lease_id lease;
+        size_t key_size;
+        char key[HF_STORE_KEY_BYTES_MAX];
+    } predecessor;
     int epoll_fd;  /* -1 until fd() is first called */
     int fifo_fd;   /* the FIFO that wakes us, or -1 if there is none */
     uint64_t fifo; /* the number in the name of that FIFO */

@@ -127,6 +127,20 @@ sqlite3_stmt *hf_db_oldest(struct hf_db *db, struct hf_bytes prefix,
                     HF_BLOB(prefix), HF_END(prefix), HF_INT(limit));
 }
 
+sqlite3_stmt *hf_db_ahead_of(struct hf_db *db, struct hf_bytes key)
+{
+    struct hf_db_row row;
+
+    if (!hf_db_get(db, key, &row))
+        return NULL;
+    return HF_QUERY(db,
+                    "SELECT * FROM record WHERE queue = ? "
+                    "AND (created, key) < (?, ?) "
+                    "ORDER BY created DESC, key DESC",
+                    HF_BLOB(queue_of(key)), HF_INT(row.record.created),
+                    HF_BLOB(key));
+}
+
 bool hf_db_first_in_queue(struct hf_db *db, struct hf_bytes key,
                           struct hf_db_row *row)
 {

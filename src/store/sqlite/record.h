@@ -29,6 +29,12 @@ bool hf_db_next_change(struct hf_db *db, sqlite3_stmt *rows,
 bool hf_db_get(struct hf_db *db, struct hf_bytes key, struct hf_db_row *row);
 
 /*
+ * Query the records that are ahead of `key` in its queue, nearest first. There
+ * are none if the key does not exist. Read them with hf_db_next.
+ */
+sqlite3_stmt *hf_db_ahead_of(struct hf_db *db, struct hf_bytes key);
+
+/*
  * Read the oldest record in the queue of `key`. Returns false if that queue is
  * empty, or if the key belongs to no queue.
  */

@@ -4,7 +4,8 @@
  * a FIFO, named w-NUMBER, in the store's runtime directory, and a row in the
  * table `watcher` for each watched prefix. A process that changes a key writes
  * a byte to the FIFOs of the matching rows. In case a wake-up is lost, each
- * watcher also polls about once a second.
+ * watcher also polls about once a second. The poll of a waiter far back in a
+ * queue checks only its predecessor, without the store lock.
  */
 #include "store/sqlite/wake.h"
 
@@ -18,6 +19,7 @@
 #include "store/sqlite/commit.h"
 #include "store/sqlite/files.h"
 #include "store/sqlite/key_cache.h"
+#include "store/sqlite/predecessor.h"
 #include "store/sqlite/record.h"
 #include "store/sqlite/session.h"
 #include "store/sqlite/store_lock.h"
@@ -28,12 +30,8 @@
  * poll at the same moment.
  */
 enum { POLL_MS = 750, POLL_JITTER_MS = 500 };
-/*
- * The interval between polls grows by about a second for every CROWD watchers.
- * So with up to CROWD_MAX watchers, all of them together poll at most about 30
- * times a second.
- */
-enum { CROWD = 32, CROWD_MAX = 4096 };
+/* A waiter that has a predecessor polls this many times less often. */
+enum { PREDECESSOR_FACTOR = 8 };
 
 /* Open the FIFO with this number. Returns a descriptor or -errno. */
 static int open_fifo(struct hf_sqlite *sq, uint64_t fifo, int flags,
@@ -267,27 +265,58 @@ static bool drain_fifo(struct hf_sqlite *sq)
 }
 
 /*
- * Returns whether anything may have been committed since the watches were last
- * checked. This needs only two system calls, and no store lock.
+ * Returns whether a watch may have an answer by now. This needs only a few
+ * system calls, and no store lock.
  */
-static bool may_have_changes(struct hf_sqlite *sq)
+static bool may_have_answer(struct hf_sqlite *sq, bool is_woken)
 {
-    return (sq->fifo_fd < 0 && !sq->db.read_only) ||
-           !hf_sqlite_is_same_recovery(sq) ||
-           sq->db.watched < sq->commit.highest;
+    if ((sq->fifo_fd < 0 && !sq->db.read_only) ||
+        !hf_sqlite_is_same_recovery(sq))
+        return true;
+    if (sq->predecessor.lease)
+        return is_woken || !hf_sqlite_predecessor_waits(sq, &sq->predecessor);
+    /* The waiters ahead of ours can die without a commit. */
+    for (const struct hf_store_request *watch = sq->db.watches.first; watch;
+         watch = watch->link) {
+        if (watch->wake == HF_WAKE_CHANGED_OR_FIRST)
+            return true;
+    }
+    return sq->db.watched < sq->commit.highest;
+}
+
+/*
+ * Set sq->predecessor. With `answers`, also answer the watch of each waiter
+ * that has no predecessor, so that it removes the dead waiters ahead of it.
+ */
+static void check_predecessors(struct hf_sqlite *sq, bool answers)
+{
+    struct hf_db_list *watches = &sq->db.watches;
+    struct hf_store_request *next;
+
+    sq->predecessor.lease = 0;
+    for (struct hf_store_request *watch = watches->first; watch; watch = next) {
+        next = watch->link;
+        if (watch->wake == HF_WAKE_CHANGED_OR_FIRST &&
+            !hf_sqlite_predecessor_find(sq, watch->prefix, &sq->predecessor) &&
+            answers)
+            hf_db_append(&sq->db.ready, hf_db_remove(watches, watch));
+    }
+    if (watches->first != watches->last)
+        sq->predecessor.lease = 0;
 }
 
 void hf_sqlite_poll(struct hf_sqlite *sq, struct hf_time now,
                     bool has_new_watch)
 {
     struct hf_db *db = &sq->db;
+    bool is_woken = drain_fifo(sq);
     uint16_t jitter = 0;
     int64_t factor = 1;
 
-    if (!drain_fifo(sq) && !has_new_watch && !hf_time_reached(sq->poll_at, now))
+    if (!is_woken && !has_new_watch && !hf_time_reached(sq->poll_at, now))
         return;
     hf_db_clear_error(db);
-    if (has_new_watch || may_have_changes(sq)) {
+    if (has_new_watch || may_have_answer(sq, is_woken)) {
         /* A read-only handle cannot repair a database that was replaced by an
          * older copy, and must not report the history of that copy. */
         if (hf_sqlite_lock(sq) && db->read_only && db->has_tables &&
@@ -298,13 +327,16 @@ void hf_sqlite_poll(struct hf_sqlite *sq, struct hf_time now,
                        "not known; the next job repairs it",
                        db->path);
         hf_db_check_watches(db, HF_DB_WATCH_DUE);
+        /* A new watch gets this answer only at the next poll. A waiter that
+         * cannot remove the dead ones yet would otherwise never sleep. */
+        check_predecessors(sq, !has_new_watch);
         /* If the registration fails, the next poll tries again. */
         if (db->watches.first && !db->read_only && !register_watches(sq))
             hf_sqlite_close_fifo(sq);
         hf_sqlite_unlock(sq);
     }
-    if (sq->fifo_fd >= 0)
-        factor += (int64_t)MIN(db->meta.watchers, CROWD_MAX) / CROWD;
+    if (sq->fifo_fd >= 0 && sq->predecessor.lease)
+        factor = PREDECESSOR_FACTOR;
     (void)sq->sys->random(sq->sys, &jitter, sizeof(jitter));
     sq->poll_at = hf_time_add(
         now, hf_span_ms(factor * (POLL_MS + jitter % POLL_JITTER_MS)));
