@@ -12,6 +12,7 @@
 
 #include "tests/sim/fleet/aim.h"
 #include "tests/sim/fleet/checker.h"
+#include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/erratic.h"
 #include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/operator.h"
@@ -147,9 +148,7 @@ static struct link_fault draw_cut(struct fault *fault, struct machine *from)
 
 static struct link_fault draw_delay(struct fault *fault, struct machine *from)
 {
-    static const int64_t longest[] = {100 * MS, 400 * MS, 400 * MS, SECOND,
-                                      4 * SECOND};
-    int64_t most = PICK(&fault->random, longest);
+    int64_t most = choose(&fault->random, CHOICE_DELAY_MS) * MS;
     int64_t delay = between(&fault->random, most / 2, most);
 
     return (struct link_fault){
@@ -514,7 +513,7 @@ static void kill_client(struct fault *fault)
 {
     int64_t until =
         world.now + (one_in(&fault->random, 2) ? fault->duration : 0);
-    bool only_waiters = one_in(&fault->random, 2);
+    bool only_waiters = choose(&fault->random, CHOICE_ONLY_WAITERS);
 
     do {
         struct run *run = workload_pick(&fault->random, only_waiters);
@@ -536,19 +535,22 @@ static void interrupt(struct fault *fault)
     task_wake(run->task);
 }
 
+/* If the fault is aimed at a step, prefer a host that waits for an answer. */
 static void pause_host(struct fault *fault)
 {
-    pause_machine(fault, fleet_any_host(&fault->random)->machine);
+    const struct run *run =
+        fault->target ? workload_pick(&fault->random, true) : NULL;
+    const struct host *host = run ? run->host : fleet_any_host(&fault->random);
+
+    pause_machine(fault, host->machine);
 }
 
 static void clock_step(struct fault *fault)
 {
-    static const int64_t longest[] = {5 * SECOND, 20 * SECOND, 600 * SECOND,
-                                      400 * 86400 * SECOND};
     bool is_host = one_in(&fault->random, 3);
     struct machine *machine = is_host ? fleet_any_host(&fault->random)->machine
                                       : server_of(fault)->machine;
-    int64_t most = PICK(&fault->random, longest);
+    int64_t most = choose(&fault->random, CHOICE_CLOCK_STEP_S) * SECOND;
     int64_t step = between(&fault->random, -most, most);
 
     SAY("the clock of %s steps by %+.0f s", machine->name, seconds(step));
@@ -563,44 +565,49 @@ static void clock_step(struct fault *fault)
 
 /* ---- aimed faults -------------------------------------------------------- */
 
+static void inject(struct fault *fault);
+
 /*
  * Again and again, wait until an arbiter has sent etcd a step of the protocol
  * (aim.h), and inject a short fault before the answer arrives.
  */
 static void hit_steps(struct fault *fault)
 {
-    static void (*const functions[])(struct fault *) = {
-        pause_arbiter, stall,  kill_arbiter, stop_arbiter,
-        cut_arbiter,   refuse, kill_member};
-    static const int64_t longest[] = {500 * MS, 4 * SECOND, 15 * SECOND};
     int64_t until = world.now + fault->duration;
     struct fault hit = *fault;
 
     while (world.now < until && !task_is_killed()) {
-        int64_t most = PICK(&hit.random, longest);
+        int64_t most = choose(&hit.random, CHOICE_HIT_MS) * MS;
+        enum step step = (enum step)choose(&hit.random, CHOICE_STEP);
 
+        hit.kind = (enum fault_kind)choose(&hit.random, CHOICE_HIT);
         hit.duration = between(&hit.random, most / 2, most);
-        hit.target = aim_await_step((enum step)below(&hit, STEPS),
-                                    world.now + 10 * SECOND);
+        hit.target = aim_await_step(step, world.now + 10 * SECOND);
         if (hit.target)
-            PICK(&hit.random, functions)(&hit);
+            inject(&hit);
     }
 }
 
 /* ---- running the faults of the plan -------------------------------------- */
 
-static void run_fault(void *argument)
+static void inject(struct fault *fault)
 {
     static void (*const functions[FAULT_KINDS])(struct fault *) = {
 #define FAULT(NAME, function, may_last, meaning) function,
 #include "tests/sim/fleet/fault.def"
 #undef FAULT
     };
+
+    functions[fault->kind](fault);
+}
+
+static void run_fault(void *argument)
+{
     struct fault *fault = argument;
 
     task_sleep(fault->at);
     if (!task_is_killed())
-        functions[fault->kind](fault);
+        inject(fault);
 }
 
 void faults_begin(void)

@@ -13,6 +13,9 @@
  * Each seed generates a scenario, called its plan (plan.h). The "parts" of a
  * plan are its jobs and its faults. --parts is a bit mask that selects which of
  * them are used.
+ *
+ * In both modes, further arguments narrow the plans down. NAME=VALUE pins a
+ * choice of choice.def, and KIND=COUNT pins the faults of a kind in fault.def.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -29,6 +32,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/fleet.h"
 #include "tests/sim/fleet/verdict.h"
 
@@ -49,6 +53,7 @@ struct totals {
 };
 
 static const char *program;
+static char **pins; /* The arguments after the options. Ends with NULL. */
 static char folder[PATH_MAX / 2];
 
 static _Noreturn void die(const char *what)
@@ -200,8 +205,11 @@ static void report_failure(const struct slot *slot, bool shrinks)
     parts = shrink(slot->seed, slot->verdict->check);
     plan_draw(&plan, parts);
     plan_print(&plan);
-    printf("For the story: %s --seed %" PRIu64 " --parts %" PRIx64 "\n\n",
-           program, slot->seed, parts);
+    printf("For the story: %s --seed %" PRIu64 " --parts %" PRIx64, program,
+           slot->seed, parts);
+    for (char **pin = pins; *pin; pin++)
+        printf(" %s", *pin);
+    puts("\n");
 }
 
 /* Wait for any child. Returns its slot, or NULL if there is no child. */
@@ -298,8 +306,8 @@ static _Noreturn void usage(void)
 {
     fprintf(stderr,
             "usage: %s --seeds A-B [--first] [--jobs N] [--shrink N] [--with "
-            "FAULT]...\n"
-            "       %s --seed N [--parts HEX] [--verbose]\n",
+            "FAULT]... [PIN]...\n"
+            "       %s --seed N [--parts HEX] [--verbose] [PIN]...\n",
             program, program);
     exit(2);
 }
@@ -313,6 +321,27 @@ static uint64_t number(const char *text, int base, char end)
     if (rest == text || *rest != end)
         usage();
     return value;
+}
+
+static void apply_pin(const char *pin)
+{
+    const char *equals = strchr(pin, '=');
+    enum fault_kind kind;
+    char name[32];
+
+    if (!equals)
+        usage();
+    snprintf(name, sizeof(name), "%.*s", (int)(equals - pin), pin);
+    kind = plan_kind_named(name);
+    if (kind == FAULT_KINDS
+            ? choice_pin(pin)
+            : plan_pin_faults(kind, number(equals + 1, 10, '\0')))
+        return;
+    fprintf(stderr,
+            "simulate: no plan has %s; see choice.def and fault.def in "
+            "tests/sim/fleet\n",
+            pin);
+    exit(2);
 }
 
 int main(int argc, char **argv)
@@ -367,9 +396,12 @@ int main(int argc, char **argv)
             usage();
         }
     }
-    if (optind < argc || !seed == !search.last || search.first > search.last ||
-        !search.jobs || search.jobs > JOBS_MAX)
+    if (!seed == !search.last || search.first > search.last || !search.jobs ||
+        search.jobs > JOBS_MAX)
         usage();
+    pins = argv + optind;
+    for (char **pin = pins; *pin; pin++)
+        apply_pin(*pin);
     make_folder();
     status =
         seed ? print_story(seed, parts, detail) : search_and_report(&search);

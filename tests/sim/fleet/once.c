@@ -72,7 +72,7 @@ void once_begin(struct run *run)
         run->is_shared)
         return;
     job_run->may_repeat = plan->class == CLASS_BATCH;
-    job_run->until_success = plan->class == CLASS_ONCE && plan->host_count % 2;
+    job_run->until_success = plan->until_success;
     job_run->period_ms =
         job_run->until_success ? UNTIL_SUCCESS_PERIOD_MS : PERIOD_MS;
     job_run->period_start_ms =

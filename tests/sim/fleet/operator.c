@@ -18,6 +18,7 @@
 #include "client/job_move.h"
 #include "tests/sim/fleet/auditor.h"
 #include "tests/sim/fleet/checker.h"
+#include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/paths.h"
@@ -445,7 +446,7 @@ static void replace_data(struct fault *fault, struct cluster *cluster,
 static void restore(struct fault *fault, struct cluster *cluster,
                     const struct etcd_data *snapshot)
 {
-    bool hits_servers = one_in(&fault->random, 2);
+    bool hits_servers = choose(&fault->random, CHOICE_JOINT_CRASH);
 
     begin_ending_holds(false);
     once_may_forget_until(NEVER);

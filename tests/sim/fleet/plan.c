@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/sim/fleet/choice.h"
+
 static const struct {
     const char *name;
     bool may_last;
@@ -15,17 +17,20 @@ static const struct {
 #undef FAULT
 };
 
+/* The faults that plan_pin_faults has asked for. */
+static enum fault_kind pinned_faults[FAULTS_MAX];
+static size_t pinned_fault_count;
+
 static void draw_fleet(struct plan *plan)
 {
-    static const size_t servers[] = {1, 2, 2, 3, 3, 3, 3, 4, 5};
     struct hf_sim_random random = world_random("fleet", 0);
 
-    plan->server_count = PICK(&random, servers);
-    plan->cluster_count = one_in(&random, 4) ? 2 : 1;
+    plan->server_count = (size_t)choose(&random, CHOICE_ARBITERS);
+    plan->cluster_count = (size_t)choose(&random, CHOICE_CLUSTERS);
     plan->member_count = one_in(&random, 5) ? 1 : 3;
-    plan->host_count = (size_t)between(&random, 2, HOSTS_MAX);
+    plan->host_count = (size_t)choose(&random, CHOICE_HOSTS);
     plan->duration =
-        between(&random, 30, one_in(&random, 10) ? 400 : 120) * SECOND;
+        between(&random, 30, choose(&random, CHOICE_DURATION_S)) * SECOND;
     plan->compact_every =
         one_in(&random, 3) ? between(&random, 15, 60) * SECOND : 0;
     plan->has_low_limits = one_in(&random, 2);
@@ -61,36 +66,36 @@ static void draw_options(struct line_plan *line, struct hf_sim_random *random)
     line->jitter = (has_period ? 40 : 2) * SECOND;
     line->is_expected = one_in(random, 4);
     line->restarts = line->wait && !has_period && one_in(random, 4);
-    if (may_have_slots && one_in(random, 2)) {
-        line->slots = between(random, 1, 3);
-        line->is_one_per_host = one_in(random, 2);
-    }
+    line->until_success =
+        line->class == CLASS_ONCE && choose(random, CHOICE_UNTIL_SUCCESS);
+    line->slots = may_have_slots ? choose(random, CHOICE_SLOTS) : 0;
+    line->is_one_per_host = line->slots && one_in(random, 2);
 }
 
 static struct line_plan draw_line(const struct plan *plan, size_t part)
 {
-    static const int64_t ttls_s[] = {10, 10, 15, 15, 20, 30, 60};
-    static const int64_t jobs_ms[] = {50, 500, 3000, 10000, 30000, 120000};
-    static const int64_t waits_s[] = {0, 0, 0, 5, 30, 600, 600};
     struct hf_sim_random random = world_random("line", part);
     struct line_plan line = {.part = part};
 
-    line.class = (enum class_kind)between(&random, 0, CLASS_KINDS - 1);
-    line.host_count = (size_t)between(&random, 2, (int64_t)plan->host_count);
-    line.ttl = PICK(&random, ttls_s) * SECOND;
-    line.wait = PICK(&random, waits_s) * SECOND;
-    line.period = between(&random, 2, 20) * SECOND;
-    line.job_max = PICK(&random, jobs_ms) * MS;
+    line.class = (enum class_kind)choose(&random, CHOICE_CLASS);
+    line.host_count =
+        choose(&random, CHOICE_SINGLE_HOST)
+            ? 1
+            : (size_t)between(&random, 2, (int64_t)plan->host_count);
+    line.ttl = choose(&random, CHOICE_TTL_S) * SECOND;
+    line.wait = choose(&random, CHOICE_WAIT_S) * SECOND;
+    line.period = choose(&random, CHOICE_PERIOD_S) * SECOND;
+    line.job_max = choose(&random, CHOICE_JOB_MS) * MS;
     if (line.class == CLASS_BATCH)
         line.wait = 0;
     line.has_readers =
         (line.class == CLASS_DEFAULT || line.class == CLASS_BATCH) &&
-        one_in(&random, 3);
-    line.has_curl = line.class == CLASS_DEFAULT && one_in(&random, 2);
-    if (one_in(&random, 3))
+        choose(&random, CHOICE_READERS);
+    line.has_curl = line.class == CLASS_DEFAULT && choose(&random, CHOICE_CURL);
+    if (choose(&random, CHOICE_BEGINS_LATE))
         line.begins_at = between(&random, 0, plan->duration);
-    if (one_in(&random, 6))
-        make_service(&line, one_in(&random, 2));
+    if (choose(&random, CHOICE_SERVICE))
+        make_service(&line, choose(&random, CHOICE_CURL));
     draw_options(&line, &random);
     return line;
 }
@@ -116,73 +121,105 @@ static void move_to_moments(const struct plan *plan, struct fault *fault)
         fault->duration = ends_at - fault->at;
 }
 
-static struct fault draw_fault(const struct plan *plan, size_t part,
-                               const enum fault_kind *swarm, size_t swarm_size,
-                               bool has_lasting)
+static bool provokes_races(enum fault_kind kind)
 {
-    static const int64_t longest_ms[] = {500, 3000, 8000, 20000, 60000};
-    struct fault fault = {.part = part, .random = world_random("fault", part)};
+    return kind >= FAULT_ERRATIC;
+}
 
-    fault.kind = swarm[between(&fault.random, 0, (int64_t)swarm_size - 1)];
+static struct fault draw_fault(const struct plan *plan, size_t part,
+                               enum fault_kind kind, int64_t lasting_percent)
+{
+    struct fault fault = {
+        .kind = kind, .part = part, .random = world_random("fault", part)};
+
+    if (provokes_races(kind)) {
+        fault.duration = plan->duration;
+        return fault;
+    }
     fault.at = between(&fault.random, 0, plan->duration);
-    fault.duration = PICK(&fault.random, longest_ms) * MS;
+    fault.duration = choose(&fault.random, CHOICE_FAULT_MS) * MS;
     fault.duration = between(&fault.random, fault.duration / 4, fault.duration);
     if (plan->moment_count)
         move_to_moments(plan, &fault);
-    if (has_lasting && kinds[fault.kind].may_last && one_in(&fault.random, 4))
+    if (kinds[kind].may_last &&
+        between(&fault.random, 1, 100) <= lasting_percent)
         fault.duration = NEVER;
     return fault;
 }
 
 /*
- * In half of the plans, add the faults that provoke races, as the parts from
- * `part` on. The other plans are needed for the checks of progress, which apply
- * only after some seconds without a fault.
+ * In half of the plans, add the faults that provoke races to the `count` kinds
+ * in `to`. The other plans are needed for the checks of progress, which apply
+ * only after some seconds without a fault. Returns the new count.
  */
-static void add_races(struct plan *plan, size_t part, uint64_t parts)
+static size_t add_races(enum fault_kind to[FAULTS_MAX], size_t count)
 {
     struct hf_sim_random random = world_random("races", 0);
 
     if (one_in(&random, 2))
-        return;
+        return count;
     for (enum fault_kind kind = FAULT_ERRATIC;
-         kind < FAULT_KINDS && part < PARTS_MAX; kind++, part++) {
-        bool is_left_out = one_in(&random, kind == FAULT_HIT_STEPS ? 2 : 8);
-
-        if (!is_left_out && (parts >> part & 1))
-            plan->faults[plan->fault_count++] =
-                (struct fault){.kind = kind,
-                               .part = part,
-                               .duration = plan->duration,
-                               .random = world_random("fault", part)};
+         kind < FAULT_KINDS && count < FAULTS_MAX; kind++) {
+        if (!one_in(&random, kind == FAULT_HIT_STEPS ? 2 : 8))
+            to[count++] = kind;
     }
+    return count;
+}
+
+/* Choose the kind of each fault of the plan. Returns the number of faults. */
+static size_t draw_kinds(struct hf_sim_random *random,
+                         enum fault_kind to[FAULTS_MAX])
+{
+    static const int64_t most_faults[] = {3, 6, 12, 24, FAULTS_MAX};
+    int64_t most = PICK(random, most_faults);
+    size_t count = (size_t)between(random, most / 2, most);
+    int64_t swarm_size = between(random, 1, 8);
+    enum fault_kind swarm[8];
+
+    if (pinned_fault_count) {
+        memcpy(to, pinned_faults, sizeof(pinned_faults));
+        return pinned_fault_count;
+    }
+    for (int64_t i = 0; i < swarm_size; i++)
+        swarm[i] = (enum fault_kind)between(random, 0, FAULT_ERRATIC - 1);
+    for (size_t i = 0; i < count; i++)
+        to[i] = swarm[between(random, 0, swarm_size - 1)];
+    return add_races(to, count);
 }
 
 void plan_draw(struct plan *plan, uint64_t parts)
 {
-    static const int64_t most_faults[] = {3, 6, 12, 24, FAULTS_MAX};
     struct hf_sim_random random = world_random("swarm", 0);
-    size_t line_count = (size_t)between(&random, 2, LINES_MAX);
-    int64_t most = PICK(&random, most_faults);
-    size_t fault_count = (size_t)between(&random, most / 2, most);
-    size_t swarm_size = (size_t)between(&random, 1, 8);
-    bool has_lasting = one_in(&random, 2);
-    enum fault_kind swarm[8];
+    enum fault_kind faults[FAULTS_MAX];
+    size_t line_count = (size_t)choose(&random, CHOICE_LINES);
+    size_t fault_count = draw_kinds(&random, faults);
+    int64_t lasting_percent = choose(&random, CHOICE_LASTING_PERCENT);
 
     *plan = (struct plan){0};
     draw_fleet(plan);
-    for (size_t i = 0; i < swarm_size; i++)
-        swarm[i] = (enum fault_kind)between(&random, 0, FAULT_ERRATIC - 1);
     for (size_t part = 0; part < line_count; part++) {
         if (parts >> part & 1)
             plan->lines[plan->line_count++] = draw_line(plan, part);
     }
     for (size_t part = LINES_MAX; part < LINES_MAX + fault_count; part++) {
         if (parts >> part & 1)
-            plan->faults[plan->fault_count++] =
-                draw_fault(plan, part, swarm, swarm_size, has_lasting);
+            plan->faults[plan->fault_count++] = draw_fault(
+                plan, part, faults[part - LINES_MAX], lasting_percent);
     }
-    add_races(plan, LINES_MAX + fault_count, parts);
+}
+
+bool plan_pin_faults(enum fault_kind kind, uint64_t count)
+{
+    if (!count || count > FAULTS_MAX - pinned_fault_count ||
+        (provokes_races(kind) && count > 1))
+        return false;
+    for (size_t i = 0; i < pinned_fault_count; i++) {
+        if (pinned_faults[i] == kind)
+            return false;
+    }
+    for (uint64_t i = 0; i < count; i++)
+        pinned_faults[pinned_fault_count++] = kind;
+    return true;
 }
 
 uint64_t plan_parts(const struct plan *plan)

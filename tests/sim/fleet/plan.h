@@ -88,6 +88,7 @@ struct line_plan {
     bool is_one_per_host;
     bool is_expected; /* --expect-every */
     bool restarts;
+    bool until_success; /* A run that fails does not use up its period. */
 };
 
 struct plan {
@@ -119,6 +120,12 @@ struct plan {
  * `parts`.
  */
 void plan_draw(struct plan *plan, uint64_t parts);
+/*
+ * Give all later plans `count` faults of this kind, and no faults of kinds that
+ * are not pinned. Returns false if the kind is pinned already, if `count` is 0,
+ * or if no plan can have that many.
+ */
+bool plan_pin_faults(enum fault_kind kind, uint64_t count);
 /* Return the set of the parts that the plan contains, one bit for each. */
 uint64_t plan_parts(const struct plan *plan);
 /* Return whether the plan contains a fault of this kind. */

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/curl.h"
 #include "tests/sim/fleet/proxy.h"
 #include "tests/sim/fleet/shell.h"
@@ -98,9 +99,8 @@ void workload_begin(void)
             entry->line = &lines[l];
             entry->host = &fleet.hosts[h];
             entry->random = world_random("entry", plan->part * HOSTS_MAX + h);
-            entry->skew =
-                between(&entry->random, 0,
-                        one_in(&entry->random, 2) ? 5 * MS : 1500 * MS);
+            entry->skew = between(&entry->random, 0,
+                                  choose(&entry->random, CHOICE_SKEW_MS) * MS);
             event_set(&entry->event,
                       world.now + plan->begins_at +
                           between(&entry->random, 0, plan->period));
