@@ -16,14 +16,15 @@ check_PROGRAMS += tests/sim/fleet/simulate
 tests_sim_fleet_simulate_SOURCES =
 tests_sim_fleet_simulate_DEPENDENCIES = $(FLEET_OBJS) $(FLEET_LIBS)
 tests_sim_fleet_simulate_LDADD = $(tests_sim_fleet_simulate_DEPENDENCIES) \
-	$(ETCD_LIBS) $(SQLITE_LIBS) $(YAML_LIBS) $(JANSSON_LIBS)
+	$(JEMALLOC_LIBS) $(ETCD_LIBS) $(SQLITE_LIBS) $(YAML_LIBS) $(JANSSON_LIBS)
+tests_sim_fleet_simulate_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=json_load_callback
 SUITES += fleet
 suite_fleet = tests/sim/fleet/check
 needs_fleet = tests/sim/fleet/simulate
 
 # Prints the objects and libraries of the simulator, for tests/sim/plant.
 print-link-tests/sim/fleet:
-	@echo $(tests_sim_fleet_simulate_LDADD)
+	@echo $(tests_sim_fleet_simulate_LDFLAGS) $(tests_sim_fleet_simulate_LDADD)
 
 RELEASE_SUITES += fleet_mutants fleet_coverage
 suite_fleet_mutants = tests/sim/fleet/mutants/run tests/sim/fleet/mutants/timekeeper
