@@ -85,6 +85,15 @@ int64_t etcd_data_revision(const struct etcd_data *data);
  */
 const Hf__KeyValue *etcd_data_next(const struct etcd_data *data,
                                    const char *prefix, size_t *at);
+/* Like etcd_data_next, for the keys that the latest revision has put. */
+const Hf__KeyValue *etcd_data_next_put(const struct etcd_data *data,
+                                       size_t *at);
+/*
+ * Return the version that `key` had at `revision`, even if that is compacted,
+ * or NULL if the key did not exist. The result belongs to `data`.
+ */
+const Hf__KeyValue *etcd_data_get(const struct etcd_data *data, const char *key,
+                                  int64_t revision);
 /* Set the time of the requests that follow, in milliseconds from any origin. */
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms);
 /*

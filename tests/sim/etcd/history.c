@@ -156,6 +156,32 @@ const Hf__KeyValue *etcd_data_next(const struct etcd_data *data,
     return NULL;
 }
 
+const Hf__KeyValue *etcd_data_next_put(const struct etcd_data *data, size_t *at)
+{
+    while (*at < data->log_count) {
+        const struct etcd_change *change = data->log[data->log_count - ++*at];
+
+        if (change->kv.mod_revision != data->revision)
+            break;
+        if (!change->is_delete)
+            return &change->kv;
+    }
+    return NULL;
+}
+
+const Hf__KeyValue *etcd_data_get(const struct etcd_data *data, const char *key,
+                                  int64_t revision)
+{
+    ProtobufCBinaryData wanted = {strlen(key), (uint8_t *)(uintptr_t)key};
+    size_t index = history_find(data, wanted);
+
+    if (index == data->key_count ||
+        !history_in_range(data->keys[index]->kv.key, wanted,
+                          (ProtobufCBinaryData){0}))
+        return NULL;
+    return history_at(data, index, revision);
+}
+
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms)
 {
     data->now_ms = now_ms;

@@ -26,8 +26,8 @@
  *   wait: a client keeps waiting, although nobody can be holding the key.
  *   fence: a fenced counter loses an increment, or refuses the newest holder.
  *
- * auditor.h lists the checks of the recorded history, and promise.h those of
- * the data in etcd.
+ * auditor.h lists the checks of the recorded history, and promise.h and
+ * invariant.h those of the data in etcd.
  */
 #ifndef TESTS_SIM_FLEET_CHECKER_H
 #define TESTS_SIM_FLEET_CHECKER_H

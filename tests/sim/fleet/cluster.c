@@ -9,6 +9,7 @@
 
 #include "store/etcd/grpc/rpc.h"
 #include "tests/sim/fleet/aim.h"
+#include "tests/sim/fleet/invariant.h"
 #include "tests/sim/fleet/promise.h"
 
 #define CALL_TIMEOUT (7 * SECOND)
@@ -223,8 +224,10 @@ static void execute(struct call *call)
         call->status = etcd_data_execute(cluster->data, &header, &call->request,
                                          &call->answer);
     call->stage = CALL_EXECUTED;
-    if (etcd_data_revision(cluster->data) != revision)
+    if (etcd_data_revision(cluster->data) != revision) {
         promises_check_commit(cluster->data);
+        invariants_check_commit(cluster->data);
+    }
     if (is_write(call)) {
         cluster->applied_index++;
         replicate(cluster);

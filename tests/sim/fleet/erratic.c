@@ -145,6 +145,17 @@ static void take_grant(struct client *client, struct hold hold,
     rely_on(client, &hold);
 }
 
+static void withdraw(struct client *client, const struct hold *hold)
+{
+    char target[TARGET_SIZE];
+    json_t *body =
+        json_pack("{s:s, s:s}", "grant", hold->grant, "mode", mode_of(hold));
+
+    snprintf(target, sizeof(target), "/v1/withdrawn/%s", hold->key);
+    hf_assert(ask(client, "PUT", target, body, NULL) != 400);
+    json_decref(body);
+}
+
 static void acquire(struct client *client)
 {
     struct session *session = &client->session;
@@ -171,6 +182,8 @@ static void acquire(struct client *client)
     }
     if (status == 201)
         take_grant(client, hold, answer);
+    else if (session->may_be_acquiring && one_in(&client->random, 2))
+        withdraw(client, &hold);
     json_decref(body);
     json_decref(answer);
 }

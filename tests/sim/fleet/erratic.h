@@ -9,7 +9,8 @@
  * Now and then they send a request that must be refused: a renewal with a wrong
  * token, or a release under another identity.
  *
- * They have keys of their own, and only the checks of promise.h apply to them.
+ * They have keys of their own, and only the checks of promise.h and invariant.h
+ * apply to them.
  */
 #ifndef TESTS_SIM_FLEET_ERRATIC_H
 #define TESTS_SIM_FLEET_ERRATIC_H

@@ -39,7 +39,7 @@ static uint32_t highest_epoch;
 /*
  * Operators coordinate with each other: at any time, at most one operator
  * freezes a key, and at most one does something that ends the holds of running
- * jobs.
+ * jobs. The only exception is the rival in operator_advance.
  */
 static bool is_freezing, is_ending_holds;
 
@@ -192,17 +192,50 @@ static void finish_ending_holds(void)
     is_ending_holds = false;
 }
 
+/* A second operator, who makes the same advance at about the same time. */
+static struct {
+    struct hf_sim_random random;
+    const struct cluster *cluster;
+    bool is_now;
+    bool is_at_work;
+} rival;
+
+static void advance_as_rival(void *argument)
+{
+    static const int64_t longest[] = {5 * MS, 5 * SECOND};
+    int64_t most = PICK(&rival.random, longest);
+
+    (void)argument;
+    task_sleep(between(&rival.random, 0, most));
+    advance_until_done(&rival.random, rival.cluster, rival.is_now);
+    rival.is_at_work = false;
+}
+
+static void start_rival(struct hf_sim_random *random,
+                        const struct cluster *cluster, bool is_now)
+{
+    rival.random.state = hf_sim_random_next(random);
+    rival.cluster = cluster;
+    rival.is_now = is_now;
+    rival.is_at_work = true;
+    (void)task_start(fleet.bob.machine, advance_as_rival, NULL);
+}
+
 void operator_advance(struct fault *fault)
 {
-    bool is_now = one_in(&fault->random, 3);
+    const struct cluster *cluster = fleet_any_cluster(&fault->random);
+    bool is_now = choose(&fault->random, CHOICE_ADVANCE_NOW);
 
     if (!wait_for_turn(&is_ending_holds))
         return;
     begin_ending_holds(is_now);
     if (is_now)
         promises_suspend_until(NEVER);
-    advance_until_done(&fault->random, fleet_any_cluster(&fault->random),
-                       is_now);
+    if (one_in(&fault->random, 2))
+        start_rival(&fault->random, cluster, is_now);
+    advance_until_done(&fault->random, cluster, is_now);
+    while (rival.is_at_work && !task_is_killed())
+        task_sleep(RETRY_AFTER);
     if (is_now)
         promises_suspend_until(world.now);
     finish_ending_holds();

@@ -37,7 +37,7 @@ void operator_freeze(struct fault *fault);
 void operator_force(struct fault *fault);
 /*
  * Advance the epoch of a random cluster. Sometimes use --now, which does not
- * wait for running jobs to stop.
+ * wait for running jobs to stop. Sometimes two operators do this at once.
  */
 void operator_advance(struct fault *fault);
 /* Restore a random cluster from a snapshot, and advance its epoch. */

@@ -95,32 +95,6 @@ static void check_not_granted(const struct promise *promise,
         fail("granted", promise, "is granted again");
 }
 
-static bool has_just_written(const struct etcd_data *data, const char *prefix)
-{
-    const Hf__KeyValue *record;
-    size_t at = 0;
-
-    while ((record = etcd_data_next(data, prefix, &at))) {
-        if (record->mod_revision == etcd_data_revision(data))
-            return true;
-    }
-    return false;
-}
-
-/* An advance waits only for the promises that were made before its seal. */
-static void check_seal(const struct etcd_data *data)
-{
-    static const char sealed[] = "\"sealed\":true";
-    size_t at = 0;
-    const Hf__KeyValue *epoch = etcd_data_next(data, RECORD_EPOCH, &at);
-
-    if (epoch && epoch->mod_revision < etcd_data_revision(data) &&
-        memmem(epoch->value.data, epoch->value.len, sealed, strlen(sealed)) &&
-        (has_just_written(data, RECORD_HOLD) ||
-         has_just_written(data, RECORD_SHARE)))
-        verdict_fail("sealed", "a key is granted while the store is sealed");
-}
-
 void promise_made(const struct promise *promise)
 {
     promise_waived(promise->client, promise->token);
@@ -154,7 +128,6 @@ void promise_waived(const void *client, uint64_t token)
 
 void promises_check_commit(const struct etcd_data *data)
 {
-    check_seal(data);
     for (size_t i = promise_count; i-- > 0;) {
         if (is_binding(&promises[i])) {
             check_not_granted(&promises[i], data);

@@ -8,10 +8,9 @@
  * The names of the checks, and when each fails:
  *   ended: a promised hold, or the record of its lease, is not in etcd.
  *   granted: etcd commits a hold that conflicts with a promised one.
- *   sealed: etcd commits a hold while an epoch advance has sealed the store.
  *
  * The exceptions are acts of operators. A forced release in a fenced class and
- * an epoch advance with --now suspend the first two checks. A restore may lose
+ * an epoch advance with --now suspend both checks. A restore may lose
  * a hold, but its key must still not be granted. No exception covers a renewal
  * that was sent after the act had finished.
  */

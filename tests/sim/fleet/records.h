@@ -16,6 +16,10 @@
 #define RECORD_LEASE "/holdfast/lease/"
 #define RECORD_HOLD "/holdfast/kv/holdfast/hold/"
 #define RECORD_SHARE "/holdfast/kv/holdfast/share/"
+#define RECORD_WAIT "/holdfast/kv/holdfast/wait/"
+#define RECORD_WITHDRAWN "/holdfast/kv/holdfast/withdrawn/"
+#define RECORD_ADOPTED "/holdfast/kv/holdfast/adopted/"
+#define RECORD_ABANDONED "/holdfast/kv/holdfast/abandoned/"
 
 static inline bool has_prefix(ProtobufCBinaryData key, const char *prefix)
 {

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks the rules that every commit must obey; see invariant.h. */
+#include "tests/sim/fleet/invariant.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/request.h"
+#include "tests/sim/fleet/records.h"
+#include "tests/sim/fleet/verdict.h"
+
+enum { PATH_SIZE = HF_KEY_SIZE + 128, GRANT_DIGITS = 2 * HF_GRANT_ID_SIZE };
+
+/* ---- reading records ---- */
+
+/*
+ * Return where the value of a member begins in the JSON of `record`, or NULL.
+ * A search is enough for the few members that are needed here, and is much
+ * faster than parsing.
+ */
+static const char *find_member(const Hf__KeyValue *record, const char *name)
+{
+    char label[32];
+    size_t length = (size_t)snprintf(label, sizeof(label), "\"%s\":", name);
+    const char *found =
+        memmem(record->value.data, record->value.len, label, length);
+
+    return found ? found + length : NULL;
+}
+
+static const char *member(const Hf__KeyValue *record, const char *name)
+{
+    const char *value = find_member(record, name);
+
+    hf_assert(value);
+    return value;
+}
+
+static long number_in(const Hf__KeyValue *record, const char *name)
+{
+    return strtol(member(record, name), NULL, 10);
+}
+
+static bool is_sealed(const Hf__KeyValue *epoch)
+{
+    const char *value = find_member(epoch, "sealed");
+
+    return value && strncmp(value, "true", strlen("true")) == 0;
+}
+
+static bool is_shared(const Hf__KeyValue *holder)
+{
+    return strncmp(member(holder, "mode"), "\"shared\"",
+                   strlen("\"shared\"")) == 0;
+}
+
+/* The result has GRANT_DIGITS characters, and is not terminated. */
+static const char *grant_id_in(const Hf__KeyValue *holder)
+{
+    return member(holder, "grant") + strlen("\"");
+}
+
+/* Copy what follows `prefix` in the record's path, up to a "//". */
+static void name_after(const char *prefix, const Hf__KeyValue *record,
+                       char to[HF_KEY_SIZE])
+{
+    const char *name = (const char *)record->key.data + strlen(prefix);
+    size_t length = record->key.len - strlen(prefix);
+    const char *end = memmem(name, length, "//", 2);
+
+    snprintf(to, HF_KEY_SIZE, "%.*s", end ? (int)(end - name) : (int)length,
+             name);
+}
+
+static const Hf__KeyValue *before_commit(const struct etcd_data *data,
+                                         const char *path)
+{
+    return etcd_data_get(data, path, etcd_data_revision(data) - 1);
+}
+
+/* ---- grants ---- */
+
+struct grant {
+    const Hf__KeyValue *hold;
+    char key[HF_KEY_SIZE];
+    /* The place that the new holder had in the queue, or NULL. */
+    const Hf__KeyValue *row;
+};
+
+/* An advance waits only for the promises that were made before its seal. */
+static void check_seal(const struct etcd_data *data, const struct grant *grant)
+{
+    const Hf__KeyValue *epoch = before_commit(data, RECORD_EPOCH);
+    const Hf__KeyValue *store = before_commit(data, RECORD_STORE);
+
+    if (!epoch || !store || is_sealed(epoch) ||
+        number_in(epoch, "epoch") < number_in(store, "epoch_min"))
+        verdict_fail("sealed", "%s is granted while the store is sealed",
+                     grant->key);
+    if (number_in(grant->hold, "epoch") != number_in(epoch, "epoch"))
+        verdict_fail("sealed", "%s is granted for epoch %ld in epoch %ld",
+                     grant->key, number_in(grant->hold, "epoch"),
+                     number_in(epoch, "epoch"));
+}
+
+static void check_conflict(const struct etcd_data *data,
+                           const struct grant *grant)
+{
+    char hold[PATH_SIZE], shares[PATH_SIZE];
+    size_t at = 0;
+
+    snprintf(hold, sizeof(hold), RECORD_HOLD "%s", grant->key);
+    snprintf(shares, sizeof(shares), RECORD_SHARE "%s//", grant->key);
+    if (etcd_data_get(data, hold, etcd_data_revision(data)) &&
+        etcd_data_next(data, shares, &at))
+        verdict_fail("conflict", "%s has an exclusive and a shared hold",
+                     grant->key);
+    if (grant->hold->create_revision != grant->hold->mod_revision &&
+        (is_shared(grant->hold) || !grant->row))
+        verdict_fail("conflict", "a hold of %s is overwritten", grant->key);
+}
+
+static void check_queue(const struct etcd_data *data, const struct grant *grant)
+{
+    int64_t joined =
+        grant->row ? grant->row->create_revision : etcd_data_revision(data);
+    char queue[PATH_SIZE];
+    const Hf__KeyValue *other;
+    size_t at = 0;
+
+    snprintf(queue, sizeof(queue), RECORD_WAIT "%s//", grant->key);
+    while ((other = etcd_data_next(data, queue, &at))) {
+        if (other->create_revision < joined &&
+            !(is_shared(other) && is_shared(grant->hold)))
+            verdict_fail("queue", "a grant of %s passes an earlier waiter",
+                         grant->key);
+    }
+}
+
+static void check_withdrawal(const struct etcd_data *data,
+                             const Hf__KeyValue *holder)
+{
+    char path[PATH_SIZE];
+
+    snprintf(path, sizeof(path), RECORD_WITHDRAWN "%.*s", GRANT_DIGITS,
+             grant_id_in(holder));
+    if (before_commit(data, path))
+        verdict_fail("withdrawn", "%.*s is written for a withdrawn request",
+                     (int)holder->key.len, (const char *)holder->key.data);
+}
+
+static void check_grant(const struct etcd_data *data, const Hf__KeyValue *hold,
+                        const char *prefix)
+{
+    struct grant grant = {.hold = hold};
+    char row[PATH_SIZE];
+
+    name_after(prefix, hold, grant.key);
+    snprintf(row, sizeof(row), RECORD_WAIT "%s//%.*s", grant.key, GRANT_DIGITS,
+             grant_id_in(hold));
+    grant.row = before_commit(data, row);
+    check_seal(data, &grant);
+    check_conflict(data, &grant);
+    check_queue(data, &grant);
+    check_withdrawal(data, hold);
+}
+
+/* ---- other records ---- */
+
+static void check_adoption(const struct etcd_data *data,
+                           const Hf__KeyValue *adopted)
+{
+    char session[HF_KEY_SIZE], abandoned[PATH_SIZE];
+
+    name_after(RECORD_ADOPTED, adopted, session);
+    snprintf(abandoned, sizeof(abandoned), RECORD_ABANDONED "%s", session);
+    if (before_commit(data, abandoned))
+        verdict_fail("adopted", "the abandoned session %s is adopted", session);
+}
+
+static void check_epoch(const struct etcd_data *data, const Hf__KeyValue *after)
+{
+    const Hf__KeyValue *before = before_commit(data, RECORD_EPOCH);
+    long from, to;
+    bool ends_seal;
+
+    if (!before)
+        return;
+    from = number_in(before, "epoch");
+    to = number_in(after, "epoch");
+    ends_seal = is_sealed(before) && !is_sealed(after);
+    if (ends_seal ? to <= from : to != from)
+        verdict_fail("epoch",
+                     "the epoch goes from %ld to %ld, and %s seal ends", from,
+                     to, ends_seal ? "a" : "no");
+}
+
+void invariants_check_commit(const struct etcd_data *data)
+{
+    const Hf__KeyValue *put;
+    size_t at = 0;
+
+    while ((put = etcd_data_next_put(data, &at))) {
+        if (has_prefix(put->key, RECORD_HOLD))
+            check_grant(data, put, RECORD_HOLD);
+        else if (has_prefix(put->key, RECORD_SHARE))
+            check_grant(data, put, RECORD_SHARE);
+        else if (has_prefix(put->key, RECORD_WAIT))
+            check_withdrawal(data, put);
+        else if (has_prefix(put->key, RECORD_ADOPTED))
+            check_adoption(data, put);
+        else if (has_prefix(put->key, RECORD_EPOCH))
+            check_epoch(data, put);
+    }
+}
