@@ -353,6 +353,33 @@ static void ask_jobs(struct tool_place place, struct job_record about)
     json_decref(after.output);
 }
 
+/* ---- the last runs ---- */
+
+/* Exclusive holders of a key exit in the order of their tokens. */
+static void ask_last_runs(struct tool_place place, struct job_record about)
+{
+    struct hf_request request;
+    uint64_t newer = UINT64_MAX;
+
+    tools_last_runs(place, about.key, &request);
+    for (size_t i = 0; i < request.out.trail.run_count; i++) {
+        const struct hf_run *run = &request.out.trail.runs[i];
+
+        if (!run->token || run->who.mode != HF_EXCLUSIVE ||
+            run->result.ending != HF_ENDING_EXIT ||
+            strcmp(run->key, about.key) != 0)
+            continue;
+        if (run->token > newer)
+            verdict_fail("order",
+                         "the run of %s with token %u:%" PRIu64
+                         " is listed behind an older one",
+                         about.key, hf_token_epoch(run->token),
+                         hf_token_revision(run->token));
+        newer = run->token;
+    }
+    hf_request_clear(&request);
+}
+
 /* ---- choosing the questions ---- */
 
 /*
@@ -386,6 +413,8 @@ static void audit(void *argument)
             (size_t)between(&auditor.random, 0, SERVERS_MAX);
         if (one_in(&auditor.random, 2))
             place.only = fleet_any_server(&auditor.random);
+        if (one_in(&auditor.random, 4))
+            ask_last_runs(place, pick_for_jobs());
         if (one_in(&auditor.random, 2))
             ask_jobs(place, pick_for_jobs());
         else

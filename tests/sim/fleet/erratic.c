@@ -236,6 +236,8 @@ static void release(struct client *client)
     struct session *session = &client->session;
     struct hold hold = session->holds[--session->hold_count];
     bool is_last = !session->hold_count && !session->may_be_acquiring;
+    int64_t sent_at = world.now;
+    int status;
 
     snprintf(client->last_release, sizeof(client->last_release),
              "/v1/locks/%s?token=%" PRIu64 "&grant=%s&mode=%s&session=%s%s%s",
@@ -243,7 +245,14 @@ static void release(struct client *client)
              session->is_unsure ? "&unsure=true" : "",
              is_last ? "&last=true" : "");
     promise_waived(client, hold.token);
-    repeat_release(client);
+    status = ask(client, "DELETE", client->last_release, NULL, NULL);
+    hf_assert(status != 400);
+    if (status == 204 && !hold.is_shared)
+        promise_released(hold.key, hold.token, sent_at);
+    /* The next holder may have the key by the time that the first copy commits.
+     */
+    if (status != 204)
+        repeat_release(client);
 }
 
 /* The arbiter must not confirm a hold under a token that it never had. */

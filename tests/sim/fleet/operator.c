@@ -437,7 +437,7 @@ static void crash_server_with_etcd(void *argument)
 {
     struct server *server = argument;
     struct hf_sim_random *random = &server->machine->random;
-    bool loses_disk = one_in(random, 3);
+    bool loses_disk = choose(random, CHOICE_LOSES_DISK);
 
     SAY("has lost %s too%s", server->machine->name,
         loses_disk ? ", and its disk" : "");
@@ -507,7 +507,7 @@ void operator_restore(struct fault *fault)
 
     if (!wait_for_turn(&is_ending_holds))
         return;
-    if (one_in(&fault->random, 2)) {
+    if (choose(&fault->random, CHOICE_FIRST_SNAPSHOT)) {
         SAY("has only the first snapshot of cluster %s", cluster->name);
         restore(fault, cluster, first_snapshots[cluster - fleet.clusters]);
         return;

@@ -126,6 +126,16 @@ void promise_waived(const void *client, uint64_t token)
     }
 }
 
+void promise_released(const char *key, uint64_t token, int64_t sent_at)
+{
+    for (size_t i = 0; sent_at > restored_at && i < fleet.plan.cluster_count;
+         i++) {
+        if (has_hold(fleet.clusters[i].data, key, false,
+                     (int64_t)hf_token_revision(token)))
+            verdict_fail("released", "%s is still held after its release", key);
+    }
+}
+
 void promises_check_commit(const struct etcd_data *data)
 {
     for (size_t i = promise_count; i-- > 0;) {

@@ -8,9 +8,10 @@
  * The names of the checks, and when each fails:
  *   ended: a promised hold, or the record of its lease, is not in etcd.
  *   granted: etcd commits a hold that conflicts with a promised one.
+ *   released: a hold is still in etcd after its release was confirmed.
  *
  * The exceptions are acts of operators. A forced release in a fenced class and
- * an epoch advance with --now suspend both checks. A restore may lose
+ * an epoch advance with --now suspend the first two checks. A restore may lose
  * a hold, but its key must still not be granted. No exception covers a renewal
  * that was sent after the act had finished.
  */
@@ -41,6 +42,11 @@ void promise_made(const struct promise *promise);
 void promise_made_to(const struct run *run);
 /* Report that `client` is about to release its hold with this token. */
 void promise_waived(const void *client, uint64_t token);
+/*
+ * Report that an arbiter has confirmed the release of an exclusive hold, which
+ * was requested at the time `sent_at`.
+ */
+void promise_released(const char *key, uint64_t token, int64_t sent_at);
 
 /* Check all promises. Call this when `data` has got a new revision. */
 void promises_check_commit(const struct etcd_data *data);

@@ -245,3 +245,16 @@ enum hf_who_answer tools_who(struct tool_place place, const char *key,
     close_blocking(source.transport);
     return answer;
 }
+
+void tools_last_runs(struct tool_place place, const char *key,
+                     struct hf_request *request)
+{
+    struct hf_transport *transport = open_blocking(place);
+    const struct machine *machine = place.host->machine;
+
+    *request = (struct hf_request){
+        .kind = HF_REQUEST_TRAIL, .whole = true, .in.trail.last = 5};
+    snprintf(request->key, sizeof(request->key), "%s", key);
+    submit(transport, request, machine_steady(machine), machine_wall(machine));
+    close_blocking(transport);
+}

@@ -39,5 +39,11 @@ struct jobs_result tools_jobs(struct tool_place place, const char *key,
  */
 enum hf_who_answer tools_who(struct tool_place place, const char *key,
                              struct hf_spans *spans);
+/*
+ * Ask the trail for the last runs of `key`, as `lockctl show` and the page do.
+ * If that fails, the answer has no runs. The caller clears `request`.
+ */
+void tools_last_runs(struct tool_place place, const char *key,
+                     struct hf_request *request);
 
 #endif
