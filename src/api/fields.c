@@ -384,6 +384,7 @@ static const struct hf_field JOB_LIST_out[] = {
     MEMBER("total_retired", out.jobs.totals[HF_JOB_RETIRED], U64, OPTIONAL),
     MEMBER("now_ms", out.jobs.now_ms, I64, OPTIONAL),
     MEMBER("sealed", out.jobs.is_sealed, BOOL, OPTIONAL),
+    MEMBER("moving", out.jobs.is_moving, BOOL, OPTIONAL),
     MEMBER("unrecorded", out.jobs.has_unrecorded, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };

@@ -972,6 +972,8 @@ struct hf_jobs_out {
     int64_t now_ms; /* the service's clock, in ms since 1970 */
     /* The cluster is sealed, so it may have lost records. */
     bool is_sealed;
+    /* Keys are moving between clusters, so a job may be missing or doubled. */
+    bool is_moving;
     /* Within the last day, a job ran without getting a record, because its
      * identity had too many. */
     bool has_unrecorded;

@@ -148,8 +148,14 @@ static void write_due(struct hf_op *op, struct hf_job *job, struct hf_due due)
         hf_job_fail_for_room(op);
         return;
     }
+    /* A new record in a cluster that does not grant the key would never get a
+     * success. A move rewrites the epoch record. */
+    if (!op->job.revision && !hf_policy_allows_here(op))
+        return;
     job->due = due;
     hf_txn_begin(&op->txn);
+    if (!op->job.revision)
+        hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
     hf_job_guard(op);
     if (action->text)
         hf_txn_put(&op->txn, HF_THEN, HF_PATH_ACTION, action->text,
@@ -283,6 +289,13 @@ static void handle_read(struct hf_op *op)
         forget(op, &job);
 }
 
+static void retry(struct hf_op *op)
+{
+    if (!op->job.revision)
+        hf_seal_forget(op->core);
+    start(op);
+}
+
 static void answer(struct hf_op *op, struct hf_send *send)
 {
     if (op->state == CHECK_LEASE) {
@@ -296,7 +309,7 @@ static void answer(struct hf_op *op, struct hf_send *send)
     else if (op->txn.branch.held)
         hf_op_finish(op, HF_ANSWER_DONE);
     else if (op->u.expect.retries++ < RETRIES_MAX)
-        start(op);
+        retry(op);
     else
         hf_op_fail(op, HF_ERR_UNAVAILABLE, "the record kept changing");
 }

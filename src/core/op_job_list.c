@@ -179,6 +179,15 @@ static bool has_unrecorded_runs(const struct hf_op *op)
             job.written_ms + HF_PERIOD_DAY > op->core->wall.ns / 1000000);
 }
 
+static bool is_moving(const struct hf_core *core)
+{
+    struct hf_error ignored;
+
+    return core->options.map &&
+           (!hf_map_is_empty(&core->seal.map.next) ||
+            hf_map_check(core->options.map, &core->seal.map, &ignored));
+}
+
 static bool is_seal_outdated(const struct hf_op *op)
 {
     const struct hf_seal *seal = &op->core->seal;
@@ -203,6 +212,7 @@ static void answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     request->out.jobs.has_unrecorded = has_unrecorded_runs(op);
+    request->out.jobs.is_moving = is_moving(core);
     memcpy(op->u.job_list.cursor,
            strcmp(after, request->key) > 0 ? after : request->key, HF_KEY_SIZE);
     op->u.job_list.revision = send->store.revision;

@@ -18,19 +18,6 @@ enum { READ, WRITE };
 /* The size of a page before its records are quoted, which can double it. */
 enum { PAGE_BYTES = HF_WIRE_REQUEST_MAX / 3 };
 
-static bool is_committed(struct hf_op *op, const struct hf_send *send)
-{
-    if (send->store.outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held)
-        return true;
-    if (send->store.outcome == HF_OUTCOME_COMMITTED ||
-        send->store.outcome == HF_OUTCOME_REFUSED)
-        hf_op_fail(op, HF_ERR_UNAVAILABLE,
-                   "the cluster has changed meanwhile; try again");
-    else
-        hf_op_fail_with(op, &send->store.error);
-    return false;
-}
-
 /* ---- export -------------------------------------------------------------- */
 
 static void read_page(struct hf_op *op)
@@ -72,7 +59,8 @@ static void export_answer(struct hf_op *op, struct hf_send *send)
     const struct hf_action_result *page;
     size_t bytes = 0;
 
-    if (!is_committed(op, send))
+    (void)send;
+    if (!hf_op_is_committed(op))
         return;
     page = hf_txn_list_of(&op->txn, 0);
     if (!out->items)
@@ -204,7 +192,8 @@ static void write_copies(struct hf_op *op)
 
 static void import_answer(struct hf_op *op, struct hf_send *send)
 {
-    if (!is_committed(op, send))
+    (void)send;
+    if (!hf_op_is_committed(op))
         return;
     if (op->state == READ)
         write_copies(op);

@@ -339,6 +339,13 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
     hf_json_object_end(json);
 }
 
+static bool is_incomplete(const struct listing *listing)
+{
+    const struct hf_jobs_out *summary = &listing->summary;
+
+    return summary->is_sealed || summary->is_moving || summary->has_unrecorded;
+}
+
 static void print_json(struct lockctl *ctl, const struct listing *listing)
 {
     const struct history_jobs *jobs = &listing->history.jobs;
@@ -349,8 +356,7 @@ static void print_json(struct lockctl *ctl, const struct listing *listing)
     for (size_t i = 0; i < jobs->count; i++)
         add_job_json(ctl, listing, &jobs->list[i], &json);
     hf_json_array_end(&json);
-    hf_json_bool(&json, "more",
-                 listing->summary.is_sealed || listing->summary.has_unrecorded);
+    hf_json_bool(&json, "more", is_incomplete(listing));
     (void)hf_json_end_line(&json);
 }
 
@@ -375,6 +381,9 @@ static bool note_doubts(const struct listing *listing)
     if (listing->summary.is_sealed)
         lockctl_note("the list may be incomplete, because the store is sealed; "
                      "see lockctl doctor");
+    else if (listing->summary.is_moving)
+        lockctl_note("the list may be incomplete until lockctl cluster move "
+                     "has finished");
     if (listing->summary.has_unrecorded)
         lockctl_note("not everything is known: within the last day a job ran "
                      "without a record, because its identity has too many; see "
@@ -383,8 +392,7 @@ static bool note_doubts(const struct listing *listing)
         lockctl_note("jobs may be overdue: the clocks of this machine and of "
                      "the arbiter differ by %s",
                      age_print(listing->skew_ms).text);
-    return listing->summary.is_sealed || listing->summary.has_unrecorded ||
-           has_skew || listing->history.lacks_store;
+    return is_incomplete(listing) || has_skew || listing->history.lacks_store;
 }
 
 /*
