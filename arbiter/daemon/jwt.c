@@ -8,9 +8,19 @@
 #include <string.h>
 #include <strings.h>
 
-enum { TOKEN_MAX = 12 * 1024, HEADER_MAX = 1024 };
+#include "base/json_parse.h"
+
+enum { TOKEN_MAX = 12 * 1024, HEADER_MAX = 1024, DEPTH_MAX = 64 };
 /* The tolerated difference between the clocks of the issuer and the arbiter. */
 enum { SKEW_S = 60 };
+
+/* Returns NULL if the text is no JSON object, or if memory runs out. */
+static json_t *parse_object(const char *text, size_t size)
+{
+    json_t *object;
+
+    return hf_json_parse(text, size, DEPTH_MAX, &object, NULL) ? NULL : object;
+}
 
 static bool string_equals(const json_t *value, const char *text)
 {
@@ -33,7 +43,7 @@ static bool lacks_or_has(const json_t *object, const char *name,
 json_t *arbiter_jwt_keys_new(const char *text, size_t size,
                              const char *algorithm)
 {
-    json_t *set = json_loadb(text, size, JSON_REJECT_DUPLICATES, NULL);
+    json_t *set = parse_object(text, size);
     const json_t *all = json_object_get(set, "keys");
     json_t *keys = json_is_array(all) ? json_array() : NULL;
 
@@ -93,9 +103,7 @@ static json_t *decode_part(const json_t *jws, const char *name)
     char text[TOKEN_MAX];
     size_t size = part ? jose_b64_dec(part, text, sizeof(text)) : SIZE_MAX;
 
-    return size == SIZE_MAX
-               ? NULL
-               : json_loadb(text, size, JSON_REJECT_DUPLICATES, NULL);
+    return size == SIZE_MAX ? NULL : parse_object(text, size);
 }
 
 /* An error handler that does nothing. libjose's default handler would write to

@@ -3,14 +3,13 @@
  * Reads JSON objects into structs; see base/field.h. It uses the jansson
  * parser.
  */
-#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/auxv.h>
 
 #include "base/field.h"
 #include "base/hex.h"
+#include "base/json_parse.h"
 
 /* ---- one member --------------------------------------------------------- */
 
@@ -216,134 +215,6 @@ static const struct hf_field *find(const struct hf_field *fields,
     return field;
 }
 
-/*
- * Return whether the text is nested deeper than HF_FIELD_DEPTH_MAX. The parser
- * is recursive, so this is checked before parsing.
- */
-static bool is_too_deep(const char *text, size_t size)
-{
-    unsigned int depth = 0;
-    bool in_string = false;
-
-    for (size_t i = 0; i < size; i++) {
-        char c = text[i];
-
-        if (in_string && c == '\\')
-            i++;
-        else if (c == '"')
-            in_string = !in_string;
-        else if (!in_string && (c == '{' || c == '['))
-            depth++;
-        else if (!in_string && (c == '}' || c == ']') && depth > 0)
-            depth--;
-        if (depth > HF_FIELD_DEPTH_MAX)
-            return true;
-    }
-    return false;
-}
-
-/*
- * Give the parser's hash tables an unpredictable seed. By itself the parser
- * would read /dev/urandom; the 16 random bytes that the kernel gives each
- * process at its start are cheaper. libc uses those bytes as secrets too, so
- * they are combined into one word that does not reveal them. The parser ignores
- * every seed after the first, and chooses its own seed if it is given 0.
- */
-static void seed_parser(void)
-{
-    const void *random = (const void *)(uintptr_t)getauxval(AT_RANDOM);
-    uint32_t words[4] = {0};
-
-    if (random)
-        memcpy(words, random, sizeof(words));
-    json_object_seed(words[0] ^ words[1] ^ words[2] ^ words[3]);
-}
-
-/* The text that the parser has not read yet. */
-struct input {
-    const char *text;
-    size_t size;
-    bool lacks_memory;
-};
-
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
-/* Give the parser the next part of the text. It clears errno when it converts a
- * number, so a part ends after each run of digits, and errno is read first. */
-static size_t read_part(void *to, size_t room, void *data)
-{
-    struct input *input = data;
-    size_t most = room < input->size ? room : input->size;
-    size_t size = 0;
-
-    input->lacks_memory |= errno == ENOMEM;
-    if (!most)
-        return 0;
-    while (size < most && !is_digit(input->text[size]))
-        size++;
-    while (size < most && is_digit(input->text[size]))
-        size++;
-    memcpy(to, input->text, size);
-    input->text += size;
-    input->size -= size;
-    return size;
-}
-
-/*
- * Run the parser, and return false if an allocation may have failed. jansson
- * 2.14 may report that, or report a syntax error, or silently return a string
- * or number that lacks a character. Its allocator belongs to the program that
- * links libholdfast and must not be replaced, so we watch errno.
- */
-static bool load(const char *text, size_t size, json_t **root,
-                 json_error_t *why)
-{
-    struct input input = {.text = text, .size = size};
-
-    errno = 0;
-    *root = json_load_callback(read_part, &input, JSON_REJECT_DUPLICATES, why);
-    return !input.lacks_memory && errno != ENOMEM;
-}
-
-static enum hf_err parse(const char *text, size_t size, json_t **root,
-                         struct hf_error *error)
-{
-    json_error_t why = {.text = ""};
-    bool is_reliable;
-
-    seed_parser();
-    if (size > HF_FIELD_BYTES_MAX)
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "too long: %zu bytes, at most %d are allowed", size,
-                            HF_FIELD_BYTES_MAX);
-    if (is_too_deep(text, size))
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "nested more than %d levels deep",
-                            HF_FIELD_DEPTH_MAX);
-    is_reliable = load(text, size, root, &why);
-    /* A result gets a second chance, because malloc also sets errno when it
-     * cannot extend the heap and succeeds with mmap instead. */
-    if (!is_reliable && *root) {
-        json_decref(*root);
-        is_reliable = load(text, size, root, &why);
-    }
-    if (!is_reliable) {
-        json_decref(*root);
-        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    }
-    if (!*root)
-        return hf_error_set(error, HF_ERR_USAGE, "at byte %d: %s", why.position,
-                            why.text);
-    if (!json_is_object(*root)) {
-        json_decref(*root);
-        return hf_error_set(error, HF_ERR_USAGE, "must be a JSON object");
-    }
-    return HF_ERR_OK;
-}
-
 static enum hf_err read_object(const struct hf_field *fields, json_t *root,
                                uint8_t *record, struct hf_error *error)
 {
@@ -381,7 +252,11 @@ enum hf_err hf_field_decode(const struct hf_field *fields, const char *text,
     for (const struct hf_field *field = fields; field->name; field++)
         hf_assert(hf_field_is_sound(field));
     zero(fields, record);
-    err = parse(text, size, &root, error);
+    if (size > HF_FIELD_BYTES_MAX)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "too long: %zu bytes, at most %d are allowed", size,
+                            HF_FIELD_BYTES_MAX);
+    err = hf_json_parse(text, size, HF_FIELD_DEPTH_MAX, &root, error);
     if (err)
         return err;
     err = read_object(fields, root, record, error);

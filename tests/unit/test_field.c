@@ -435,8 +435,6 @@ static void reading_leaves_the_allocator_of_the_parser_alone(void **state)
 
 static void a_lack_of_memory_is_never_called_a_wrong_record(void **state)
 {
-    /* The parser's buffer grows within the token. A number follows, whose
-     * conversion clears errno. */
     const char *text = "{\"token\":\"12345678901234567890\",\"version\":1,"
                        "\"name\":\"x\",\"colour\":\"blue\"}";
     struct hf_error error;
@@ -461,6 +459,52 @@ static void a_lack_of_memory_is_never_called_a_wrong_record(void **state)
         seen_nomem |= err == HF_ERR_NOMEM;
     }
     assert_true(seen_nomem && n > 10);
+}
+
+/* Decode `text` with each allocation failing in turn. Nothing but NOMEM may
+ * differ from the result without a failure. */
+static void decode_without_memory(const char *text)
+{
+    struct hf_error wanted = {0};
+    struct thing thing;
+    bool failed = true;
+
+    (void)hf_field_decode(fields, text, strlen(text), &thing, &wanted);
+    for (unsigned int n = 1; failed; n++) {
+        struct hf_error error = {0};
+
+        nth_malloc_fail(n);
+        (void)hf_field_decode(fields, text, strlen(text), &thing, &error);
+        failed = nth_malloc_end();
+        if (!failed || error.code != HF_ERR_NOMEM)
+            assert_string_equal(error.text, wanted.text);
+    }
+}
+
+/* At some of these lengths, jansson would enlarge its buffer for a closing
+ * quote, within an escape, or for the character after a number. */
+static void memory_may_run_out_at_any_byte_of_a_token(void **state)
+{
+    char text[200];
+
+    (void)state;
+    for (int length = 1; length < 70; length++) {
+        snprintf(text, sizeof(text), "{\"%0*d\":1}", length, 0);
+        decode_without_memory(text);
+        snprintf(text, sizeof(text), "{\",\\\",%0*d\\nz\":1}", length, 0);
+        decode_without_memory(text);
+        snprintf(text, sizeof(text), "{\"offset\":1%0*d" BOTH, length, 0);
+        decode_without_memory(text);
+    }
+}
+
+static void a_syntax_error_names_its_byte(void **state)
+{
+    (void)state;
+    refuses(" { \"version\":1;", "at byte 15: '}' expected near ';'");
+    refuses("{,}", "at byte 2: string or '}' expected");
+    refuses("{", "at byte 1: string or '}' expected near end of file");
+    refuses(" {\n} ", "is missing");
 }
 
 static void a_table_with_a_wrong_row_is_not_sound(void **state)
@@ -585,6 +629,8 @@ int main(void)
         cmocka_unit_test(size_and_depth_have_limits),
         cmocka_unit_test(reading_leaves_the_allocator_of_the_parser_alone),
         cmocka_unit_test(a_lack_of_memory_is_never_called_a_wrong_record),
+        cmocka_unit_test(memory_may_run_out_at_any_byte_of_a_token),
+        cmocka_unit_test(a_syntax_error_names_its_byte),
         cmocka_unit_test(a_table_with_a_wrong_row_is_not_sound),
         cmocka_unit_test(a_list_is_written_and_read),
         cmocka_unit_test(bad_lists_are_refused),
