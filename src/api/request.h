@@ -1219,7 +1219,8 @@ struct hf_request {
     struct hf_error error; /* set if the answer is FAILED */
     enum hf_answer answer;
     /* With FAILED: the request may have taken effect all the same. If it was an
-     * ACQUIRE, the caller should close the session, which may hold the key. */
+     * ACQUIRE, the caller should close the session, which may hold the key.
+     * With NOT_HELD: an unanswered attempt may have released the hold. */
     bool unsettled;
     /* With FAILED: operators have revoked the session. Stop the job, and then
      * release its key. */

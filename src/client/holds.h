@@ -2,9 +2,8 @@
 /*
  * The holder's view of the holds under one lease (lease.h): when a grant may be
  * used, what a renewal lists, and what its answer means for each hold. These
- * are the rules S5, S8 and L8 of docs/protocol.md, both for lockrun's one key
- * (session.c) and for the many keys of libholdfast. This module does no I/O,
- * and allocates nothing.
+ * are the rules S5, S8 and L8 of docs/protocol.md. This module does no I/O, and
+ * allocates nothing.
  */
 #ifndef HF_CLIENT_HOLDS_H
 #define HF_CLIENT_HOLDS_H

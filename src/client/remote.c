@@ -441,6 +441,10 @@ static void advance_flight(struct remote *remote, struct flight *flight,
     } while (!handle_result(flight, now));
     if (request->kind == HF_REQUEST_ACQUIRE)
         withdraw_late_copies(remote, flight);
+    if (request->answer == HF_ANSWER_NOT_HELD) {
+        hf_failover_clear(&flight->failover);
+        request->unsettled = flight->failover.stray_copies > 0;
+    }
     remember_answer(remote, request);
     flight_free(remote, flight);
     hf_request_push(&remote->answered, request);

@@ -3,8 +3,8 @@
  * A client session that holds one key. It opens the session in the lock
  * service, acquires, renews and releases the key, and computes the deadline by
  * which the job must have stopped. It does no I/O itself: the caller passes the
- * time, and requests go through a transport. lockrun and the simulator use the
- * same code.
+ * time, and requests go through a transport. lockrun, libholdfast and the
+ * simulator use the same code.
  *
  * The owner of the session (the code that has created it) calls
  * hf_session_next, each time with the current time, until it returns
@@ -186,5 +186,49 @@ const struct hf_error *hf_session_error(const struct hf_session *session);
  * our place in the queue. It is valid after HF_SESSION_BUSY. During a wait it
  * shows the state when we joined the queue. */
 const struct hf_request *hf_session_busy(const struct hf_session *session);
+
+/* After HF_SESSION_FAILED, return whether the TTL is too short for the time
+ * that renewals take. Another session would then fail too. */
+bool hf_session_is_too_slow(const struct hf_session *session);
+/* After HF_SESSION_RELEASED, return whether the release has found no hold,
+ * although no other attempt of it can have ended the hold. Somebody else may
+ * then have held the key during the job. */
+bool hf_session_was_not_held(const struct hf_session *session);
+
+/* ---- many keys ---------------------------------------------------------- */
+
+struct hf_pool;
+
+/*
+ * Create a session that shares leases with the others in `pool` (pool.h), and
+ * ask for its key at once. Returns NULL if out of memory. The transport must
+ * lead to an arbiter. All sessions of a pool need the same class, TTL, grace
+ * period and uid. `want->wait_ms` must not be negative, `want->ttl_ms` is
+ * ignored, and `want->run` must be all zeros.
+ *
+ * Such a session differs from one that hf_session_new has made:
+ * - It has no HF_SESSION_READY, no rules and no state file.
+ * - It fails with LOST instead of reporting HF_SESSION_PLACE_LOST.
+ * - Its lease is not renewed after HF_SESSION_TERM.
+ * - It may still have to close the lease, or to repeat a failed release or
+ *   withdrawal, after its last event. Free it only when hf_session_is_over, and
+ *   do not abandon it after a release or after its last event.
+ */
+struct hf_session *hf_session_join(struct hf_pool *pool,
+                                   const struct hf_session_options *options,
+                                   const struct hf_session_want *want,
+                                   struct hf_time now, struct hf_wall wall);
+/* Return whether the session has nothing left to do. */
+bool hf_session_is_over(const struct hf_session *session);
+
+/* These are the two halves of hf_session_next, for the owner of many sessions.
+ * hf_sessions_step handles one answer or does one thing that is due, and
+ * returns false if there was nothing to do. It advances *now and *wall if the
+ * transport has blocked. Take all events of all sessions after each step. */
+bool hf_sessions_step(struct hf_pool *pool, struct hf_time *now,
+                      struct hf_wall *wall);
+enum hf_session_event hf_session_take_event(struct hf_session *session);
+/* Return when hf_sessions_step must be called at the latest. */
+struct hf_time hf_sessions_wake_at(const struct hf_pool *pool);
 
 #endif

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The client side of docs/protocol.md, for any number of locks. The locks share
- * sessions at an arbiter (the lock server); a session is a lease that is
- * renewed for all of its locks at once. A session is opened for the first lock
- * that needs it, and closed after its last lock has gone. (lockrun, which has
- * one lock and also works without an arbiter, uses client/session.h instead.)
+ * The locks of one holdfast_session. Each lock owns a client session
+ * (client/session.h), which does all the work with the arbiter. This module
+ * turns the session's events into a state that the program can ask for, and
+ * decides whether to begin a failed acquisition again.
  *
  * Only one thread may use this module. That thread calls hf_locks_run after
  * each acquire or release, when the descriptor of the transport is readable,
