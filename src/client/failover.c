@@ -24,6 +24,9 @@ static void drop_call(struct hf_failover *failover, size_t slot)
             failover->stray_copies++;
         failover->http->ops->cancel(failover->http, call);
     }
+    if (call->was_resent && call->request != &probe)
+        failover->stray_copies++;
+    call->was_resent = false;
     hf_buf_clear(&call->answer);
 }
 

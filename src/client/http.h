@@ -32,6 +32,9 @@ struct hf_http_call {
 
     void *conn;   /* private to the client; NULL when the call is done */
     bool is_sent; /* the arbiter may have received the request */
+    /* A reused connection has broken, and the client has sent the request again
+     * by itself. The arbiter may have received both copies. */
+    bool was_resent;
     /* Until the request is sent, what the call is waiting for, such as "the TLS
      * handshake". It is used in error messages. */
     const char *stage;

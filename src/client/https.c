@@ -117,6 +117,7 @@ static int before_request(void *context, char *ip, char *own_ip, int port,
     (void)port;
     (void)own_port;
     call->stage = "the connection";
+    call->was_resent = call->is_sent;
     call->is_sent = true;
     return CURL_PREREQFUNC_OK;
 }

@@ -121,6 +121,8 @@ static void handle_broken_conn(struct socket_client *client, struct conn *conn,
     struct hf_http_call *call = conn->call;
     bool was_idle = conn->has_served && hf_http_reader_is_empty(&conn->reader);
 
+    if (call && was_idle && conn->sent > 0)
+        call->was_resent = true;
     conn_free(client, conn);
     if (call && was_idle)
         start_call(client, call);
