@@ -120,9 +120,10 @@ def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(
         time.sleep(dice.choice([0, 0, 0.05, 0.3]))
         fate = dice.choice(["lose request", "lose answer", "repeat", *["pass"] * 7])
         if fate == "repeat":
-            exchange.forward()
-            if exchange.kind == "release":
-                released_twice.add(int(exchange.members["token"]))
+            first = exchange.forward()
+            second = exchange.forward()
+            # The second answer to a release is that for a forced hold, which has its own case.
+            return first if exchange.kind == "release" else second
         answer = DROP if fate == "lose request" else exchange.forward()
         return DROP if fate == "lose answer" else answer
 
@@ -134,13 +135,10 @@ def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(
             time.sleep(0.1)
             assert scene.holder_token(scene.key) == token
             working.release()
-            # If the proxy has repeated the release, the client sees only the second answer.
-            # It cannot tell that 412 from the answer for a hold that was forced.
-            result = client.release(scene.key)
-            assert result == "ok" or (result == "lost" and token in released_twice)
+            assert client.release(scene.key) == "ok"
 
     clients = [scene.client(ttl=15) for _ in range(2)]
-    working, tokens, released_twice = threading.Lock(), [], set()
+    working, tokens = threading.Lock(), []
     scene.proxy.rule = meddle
     with ThreadPoolExecutor() as pool:
         list(pool.map(take_turns, clients))
@@ -370,6 +368,24 @@ def a_forced_key_of_a_fenced_class_is_fenced_alone(scene):
     assert client.release(scene.key) == "lost"
     scene.await_renewals(1)
     assert client.holds(scene.other_key)
+
+
+@case()
+def a_release_that_finds_no_hold_is_a_loss_unless_an_attempt_was_unanswered(scene):
+    client = scene.client(ttl=120)  # no renewal tells the client of the loss
+    scene.force(scene.key, client.hold(scene.key))
+    result = client.release(scene.key)
+    # On a busy machine, the client may have sent a second attempt (rule L2).
+    if result != "lost":
+        until("a second attempt explains the success", lambda: scene.proxy.seen("release")[1:])
+
+    def lose_success(exchange):
+        answer = exchange.forward()
+        return DROP if answer[0] == 204 else answer
+
+    client.hold(scene.other_key)
+    scene.proxy.on("release", lose_success)
+    assert client.release(scene.other_key) == "ok"
 
 
 @case("S9", TOGETHER)
