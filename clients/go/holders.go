@@ -5,7 +5,6 @@ package holdfast
 import (
 	"context"
 	"net/http"
-	"os"
 	"slices"
 )
 
@@ -50,8 +49,8 @@ type sessionOf string
 // have released the key.
 func (a *acquisition) checkNesting(ctx context.Context) error {
 	outer, _ := ctx.Value(sessionOf(a.key)).(string)
-	if outer == "" && os.Getenv("LOCK_KEY") == a.key {
-		outer = os.Getenv("LOCK_SESSION")
+	if outer == "" {
+		outer = lockrunSession(a.key)
 	}
 	if outer == "" {
 		return nil

@@ -78,6 +78,15 @@ prepare_example() {
     go test -buildvcs=false -v . | grep 'PASS: TestLoss'
 }
 
+@test "L58: a Go program does not wait for a lockrun that is further above it" {
+    local readme=$HF_SRC/clients/go/README.md
+    go_module
+    block go "$readme" 1 >main.go
+    go build -buildvcs=false -o program .
+    with_first_arbiter "$readme" lockrun --key=demo -- lockrun --key=other -- \
+        timeout 60 ./program 2>&1 | grep 'not reentrant'
+}
+
 @test "the fenced example of the Go README runs as printed" {
     local readme=$HF_SRC/clients/go/README.md
     prepare_example "$readme"

@@ -175,7 +175,9 @@ class Process(WithArbiter):
             except holdfast.Deadlock:
                 print("refused")
         """
-        self.assertEqual(self.run_program(program, "lockrun", f"--key={KEY}", "--"), "refused")
+        holder, other = ["lockrun", f"--key={KEY}", "--"], ["lockrun", "--key=other", "--"]
+        self.assertEqual(self.run_program(program, *holder), "refused")
+        self.assertEqual(self.run_program(program, *holder, *other), "refused")
 
     def test_L58_short_timeout_gets_past_a_silent_arbiter(self) -> None:
         servers = [self.enterContext(socket.create_server(("127.0.0.1", 0))) for _ in range(2)]

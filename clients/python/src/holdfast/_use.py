@@ -7,7 +7,6 @@ the client's thread, where no signal handler can interrupt them.
 
 import asyncio
 import logging
-import os
 import threading
 import weakref
 from contextlib import suppress
@@ -20,6 +19,7 @@ from ._core import Core
 from ._endpoint import Members
 from ._errors import Busy, Cancelled, Deadlock, HoldfastError, LockLost
 from ._lease import Hold, Signals
+from ._lockrun import lockrun_sessions
 from ._statement import Statement
 from ._sync import Latch
 
@@ -127,8 +127,7 @@ class Use:
         if self.turns.current in self._outer:
             return True
         sessions = {use.hold.lease.id for use in self._outer if use.hold}
-        if os.environ.get("LOCK_KEY") == self._wanted.key:
-            sessions.add(os.environ.get("LOCK_SESSION", ""))
+        sessions |= lockrun_sessions(self._wanted.key)
         # Ask an arbiter, because a holder in another process may have released the key.
         return bool(sessions) and any(
             record.get("session") in sessions
