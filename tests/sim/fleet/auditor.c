@@ -31,6 +31,7 @@ struct job_record {
     char key[HF_KEY_SIZE];
     uint64_t token;
     bool is_shared;
+    bool is_recorded; /* Its grant has written the job's record. */
     int64_t asked_at;
     int64_t started_at;
     int64_t ended_at;
@@ -69,6 +70,8 @@ void auditor_job_starts(struct run *run)
     *job_record = (struct job_record){.line = run->line,
                                       .token = run->token,
                                       .is_shared = run->is_shared,
+                                      .is_recorded = run->job_run.started_ms &&
+                                                     !run->is_shared,
                                       .asked_at = run->asked_at,
                                       .started_at = world.now,
                                       .ended_at = NEVER,
@@ -254,7 +257,7 @@ static struct truth truth_of(const char *key)
         truth.runs++;
         truth.failures +=
             job_record->has_failed && job_record->released_at != NEVER;
-        if (job_record->ended_at != NEVER &&
+        if (job_record->is_recorded && job_record->ended_at != NEVER &&
             job_record->token > truth.last.token &&
             !job_record->line->plan->has_readers)
             truth.last = *job_record;
@@ -335,7 +338,7 @@ static void ask_jobs(struct tool_place place, struct job_record about)
     if (job_in(&before) && !before.says_incomplete)
         check_job(about.key, &truth, job_in(&before));
     else if (!fleet.plan.fault_count && !task_is_killed() && truth.runs &&
-             !about.is_shared)
+             about.is_recorded)
         verdict_fail("ignorant", "the runs of %s are not known", about.key);
     if (job_in(&before) && must_raise_alarm(&truth, job_in(&before)))
         check = tools_jobs(place, about.key, true);
