@@ -15,6 +15,7 @@
 #include "arbiter/config/paths.h"
 #include "arbiter/config/persons.h"
 #include "arbiter/daemon/listen.h"
+#include "arbiter/daemon/peers.h"
 #include "arbiter/daemon/serve.h"
 #include "arbiter/daemon/store.h"
 #include "arbiter/log/log.h"
@@ -86,6 +87,7 @@ static enum hf_err check_files(const struct arbiter_options *options,
 static int check_settings(const struct arbiter_options *options)
 {
     struct hf_tls *tls = NULL;
+    struct peers *peers = NULL;
     struct hf_classes classes;
     struct hf_buf findings = HF_BUF_INIT(1 << 20);
     struct hf_error error;
@@ -100,6 +102,9 @@ static int check_settings(const struct arbiter_options *options)
     err = arbiter_store_check_unchanged(options, &error);
     if (!err)
         err = arbiter_check_listen(options, &error);
+    if (!err)
+        err = peers_new(options, &peers, &error);
+    peers_free(peers);
     if (!err && arbiter_needs_tls(options) && !arbiter_has_own_tls(options))
         err = arbiter_tls(options, &tls, &error);
     hf_tls_free(tls);

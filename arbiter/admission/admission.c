@@ -78,6 +78,9 @@ enum {
 #define QUEUE_POLL_EVERY hf_span_ms(10)
 #define FORGET_EVERY hf_span_ms(10000)
 #define LOG_EVERY hf_span_ms(10000)
+/* A limit that was near is reported for this long, so that monitoring also sees
+ * a short peak. */
+#define NEAR_LIMIT_LASTS hf_span_ms(15 * 60 * 1000)
 
 struct admission_ticket {
     /* While the request is queued, this links the ticket into the queue of its
@@ -170,6 +173,9 @@ struct admission {
     bool is_overloaded;
     struct hf_time log_at; /* the earliest time to log another refusal */
     struct admission_refusals refusals;
+    /* The last limit that was near, and until when it is reported. */
+    char near_limit[HF_IDENTITY_SIZE + 128];
+    struct hf_time near_limit_until;
 
     /* The state of the current turn: which priority is being served, and when
      * its share of the time ends. */
@@ -299,6 +305,47 @@ void admission_end(struct admission *admission, struct admission_ticket *ticket)
     free(ticket);
 }
 
+/* ---- limits that are near ------------------------------------------------ */
+
+/* Remember it if `user` has used most of a limit. */
+static void note_use(struct admission *admission, const char *user,
+                     const char *what, uint64_t used, uint64_t most)
+{
+    if (!hf_health_is_near(used, most))
+        return;
+    snprintf(admission->near_limit, sizeof(admission->near_limit),
+             "%s has used %llu of its %llu %s", user, (unsigned long long)used,
+             (unsigned long long)most, what);
+    admission->near_limit_until =
+        hf_time_add(admission->context->now, NEAR_LIMIT_LASTS);
+}
+
+/* The number of jobs is left out. It may well stay at its limit, because old
+ * jobs make room for new ones. */
+static void note_identity_use(struct admission *admission,
+                              const struct admission_ticket *ticket,
+                              const char *name)
+{
+    const struct account *account = ticket->account;
+    const struct identity_limit *limits = admission->usage.limits;
+
+    note_use(admission, name, admission->connections.name, account->connections,
+             admission->connections.most);
+    note_use(admission, name, admission->requests.name,
+             flow_of(ticket)->requests, admission->requests.most);
+    for (int i = 0; i < USAGES; i++)
+        if (i != USAGE_JOBS)
+            note_use(admission, name, limits[i].name, account->usage.used[i],
+                     limits[i].most);
+}
+
+const char *admission_near_limit(const struct admission *admission)
+{
+    if (hf_time_reached(admission->near_limit_until, admission->context->now))
+        return NULL;
+    return admission->near_limit;
+}
+
 /* ---- refusals ------------------------------------------------------------ */
 
 static enum hf_err count_refusal(struct admission *admission, uint64_t *counter,
@@ -318,6 +365,7 @@ static enum hf_err refuse_over_limit(struct admission *admission,
                                      const struct identity_limit *limit,
                                      struct hf_error *error)
 {
+    note_use(admission, name, limit->name, limit->most, limit->most);
     (void)hf_error_set(error, HF_ERR_OVERLOADED,
                        "%s has reached its limit of %s (%u); try again later, "
                        "or raise --identity-%s of the arbiter",
@@ -325,8 +373,21 @@ static enum hf_err refuse_over_limit(struct admission *admission,
     return count_refusal(admission, &admission->refusals.over_limit, error);
 }
 
-static enum hf_err overload_error(struct hf_error *error, const char *why)
+/* Requests also pile up while etcd has no majority, and the message then names
+ * that cause. The code stays OVERLOADED, because the request may be for another
+ * cluster, and UNAVAILABLE lets some jobs run without a lock. */
+static enum hf_err overload_error(const struct admission *admission,
+                                  struct hf_error *error, const char *why)
 {
+    for (size_t i = 0; i < admission->shards->count; i++) {
+        const struct shard *shard = &admission->shards->at[i];
+
+        if (probe_lacks_majority(shard->probe))
+            return hf_error_set(error, HF_ERR_OVERLOADED,
+                                "%s" PROBE_NO_MAJORITY
+                                ", and %s; run lockctl doctor",
+                                shard->label, why);
+    }
     return hf_error_set(error, HF_ERR_OVERLOADED,
                         "the arbiter is overloaded (%s) and serves only "
                         "jobs that are running; try again later",
@@ -337,9 +398,9 @@ enum hf_err admission_check_load(const struct admission *admission,
                                  size_t operations, struct hf_error *error)
 {
     if (admission->is_overloaded)
-        return overload_error(error, "renewals are slow");
+        return overload_error(admission, error, "renewals are slow");
     if (operations > admission->operations_max)
-        return overload_error(error, "it has reached --operations");
+        return overload_error(admission, error, "it has reached --operations");
     return HF_ERR_OK;
 }
 
@@ -358,8 +419,11 @@ enum hf_err admission_check(struct admission *admission,
          (ticket->priority == HF_PRIORITY_QUERY && !account->is_exempt)) &&
         admission_check_load(admission, operations, error))
         return count_refusal(admission, &admission->refusals.overloaded, error);
+    note_use(admission, "this arbiter", "operations", operations,
+             admission->operations_max);
     if (account->is_exempt)
         return HF_ERR_OK;
+    note_identity_use(admission, ticket, request->caller.identity);
     /*
      * Limit a session to HF_SESSION_HOLDS_MAX holds. The first reason is that
      * one renewal could not check more holds than that. The second is that all
@@ -369,6 +433,8 @@ enum hf_err admission_check(struct admission *admission,
     if (request->kind == HF_REQUEST_ACQUIRE && request->session.id[0] &&
         usage_session_is_full(&admission->usage, &account->usage,
                               request->session.lease)) {
+        note_use(admission, request->caller.identity, "holds in one session",
+                 HF_SESSION_HOLDS_MAX, HF_SESSION_HOLDS_MAX);
         (void)hf_error_set(error, HF_ERR_OVERLOADED,
                            "a session can have at most %d holds; %s must "
                            "release some, or open another session",
@@ -395,6 +461,9 @@ const struct shard *admission_make_room(struct admission *admission,
     struct hf_error error;
 
     if (request->is_at_job_limit) {
+        note_use(admission, request->caller.identity, "records of jobs",
+                 ticket->account->usage.used[USAGE_JOBS],
+                 admission->usage.limits[USAGE_JOBS].most);
         (void)hf_error_set(&error, HF_ERR_OVERLOADED,
                            "%s has reached its limit of jobs, so %s gets no "
                            "new record; raise --identity-records",
@@ -649,7 +718,8 @@ static void admit_ticket(struct admission *admission, struct level *level,
     next->ticket = ticket;
     next->refusal.code = HF_ERR_OK;
     if (is_late) {
-        (void)overload_error(&next->refusal, "requests queue for too long");
+        (void)overload_error(admission, &next->refusal,
+                             "requests queue for too long");
         (void)count_refusal(admission, &admission->refusals.overloaded,
                             &next->refusal);
     }

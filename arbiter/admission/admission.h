@@ -103,6 +103,9 @@ void admission_end(struct admission *admission,
  * `operations` is the number of requests in progress. Error: OVERLOADED. */
 enum hf_err admission_check_load(const struct admission *admission,
                                  size_t operations, struct hf_error *error);
+/* Describe the last limit that was near or reached in the past 15 minutes, or
+ * return NULL. The text is valid until the next request is handled. */
+const char *admission_near_limit(const struct admission *admission);
 /* Return the counts of refused requests, for metrics. */
 struct admission_refusals admission_refusals(const struct admission *admission);
 

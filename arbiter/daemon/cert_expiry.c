@@ -11,7 +11,7 @@
 #define NS_PER_S INT64_C(1000000000)
 /* We stop tracking a client FORGET seconds after its certificate has expired,
  * since the host has probably been retired. */
-enum { DAY = 86400, SOON = 30 * DAY, FORGET = 7 * DAY };
+enum { DAY = 86400, SOON = HF_EXPIRES_SOON_S, FORGET = 7 * DAY };
 
 static void warn(const char *whose, int64_t expires, int64_t now,
                  const char *advice)

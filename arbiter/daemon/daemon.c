@@ -9,8 +9,8 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
+#include "arbiter/daemon/checks.h"
 #include "arbiter/daemon/store.h"
 #include "arbiter/daemon/worker.h"
 #include "arbiter/identity/identity.h"
@@ -186,19 +186,6 @@ static void print_connections(const struct daemon *daemon, struct hf_buf *to)
                 "Clients that have connected.", count.accepted);
 }
 
-/* Return when holdfast-snapshot.service last succeeded on this machine, in
- * seconds since 1970, or 0 if it never has. */
-static uint64_t snapshot_time(const struct arbiter_options *options)
-{
-    const char *folder = options->etcd_state;
-    char path[PATH_MAX];
-    struct stat about;
-
-    (void)snprintf(path, sizeof(path), "%s/snapshot.stamp",
-                   folder ? folder : "");
-    return folder && stat(path, &about) == 0 ? (uint64_t)about.st_mtime : 0;
-}
-
 static void print_stores(const struct daemon *daemon, struct hf_buf *to)
 {
     uint64_t commits[HF_CLUSTERS_MAX] = {0};
@@ -212,7 +199,7 @@ static void print_stores(const struct daemon *daemon, struct hf_buf *to)
         metrics_one(
             to, "snapshot_timestamp_seconds", "gauge",
             "When holdfast-snapshot.service last succeeded here; 0: never.",
-            snapshot_time(daemon->options));
+            arbiter_snapshot_time(daemon->options));
 }
 
 static void print_issuers(const struct daemon *daemon, struct hf_buf *to)
@@ -277,4 +264,5 @@ const struct arbiter_platform_ops daemon_platform_ops = {
     .start_worker = start_worker,
     .log = log_line,
     .print_metrics = print_metrics,
+    .run_checks = daemon_run_checks,
 };

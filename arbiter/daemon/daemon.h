@@ -9,8 +9,12 @@
 
 #include "arbiter/daemon/cert_expiry.h"
 #include "arbiter/daemon/oidc.h"
+#include "arbiter/daemon/peers.h"
 #include "arbiter/net/server.h"
 #include "arbiter/node/node.h"
+
+/* The kinds of file that are reloaded, each as a whole. */
+enum reload_kind { RELOAD_CLASSES, RELOAD_TLS, RELOAD_ETCD, RELOAD_KINDS };
 
 struct daemon {
     struct arbiter_platform platform; /* must be first; see daemon_of */
@@ -27,7 +31,9 @@ struct daemon {
     size_t store_count;
 
     struct hf_server *server;
-    struct hf_tls *tls; /* NULL if no address uses TLS */
+    unsigned int connections_max;
+    struct peers *peers; /* NULL if the settings list no arbiters */
+    struct hf_tls *tls;  /* NULL if no address uses TLS */
     /* When the certificate files were last checked for changes. */
     struct hf_time tls_checked_at;
     /* The error from reloading the certificate files, and when to log it.
@@ -46,6 +52,7 @@ struct daemon {
      * of changed certificate files is counted only if its failure is logged. */
     uint64_t reloads;
     uint64_t reload_failures; /* reloads that failed and changed nothing */
+    bool has_reload_failed[RELOAD_KINDS]; /* at the last attempt */
 };
 
 /* The table of functions for daemon->platform.ops. */

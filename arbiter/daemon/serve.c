@@ -127,11 +127,12 @@ static enum hf_err start_daemon(struct daemon *daemon, struct hf_error *error)
         arbiter_policy_files(options, &files, error) ||
         arbiter_node_new(&daemon->platform, options, daemon->is_on_etcd, &files,
                          &daemon->node, error) ||
-        add_shards(daemon, error))
+        peers_new(options, &daemon->peers, error) || add_shards(daemon, error))
         return error->code;
     hf_server_options_init(&limits);
     limits.limits.body_bytes_max = HF_WIRE_REQUEST_MAX;
     limits.connections_max = allow_connections(options->connections.number);
+    daemon->connections_max = limits.connections_max;
     limits.connections_reserve = limits.connections_max / 10;
     if (arbiter_node_start(daemon->node, limits.connections_max, error) ||
         hf_server_new(&limits, &daemon->server, error) ||
@@ -166,9 +167,14 @@ static int open_signalfd(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static void report_reload(struct daemon *daemon, const char *what,
+static void report_reload(struct daemon *daemon, enum reload_kind kind,
                           enum hf_err err, const struct hf_error *error)
 {
+    static const char *const names[RELOAD_KINDS] = {"classes", "certificates",
+                                                    "credentials for etcd"};
+    const char *what = names[kind];
+
+    daemon->has_reload_failed[kind] = err != HF_ERR_OK;
     daemon->reloads++;
     if (!err) {
         arbiter_log(ARBITER_NOTICE, "reloaded the %s", what);
@@ -198,16 +204,16 @@ static void reload(struct daemon *daemon, const struct arbiter_notify *notify)
         arbiter_log(ARBITER_NOTICE, "a reload leaves the classes as they are; "
                                     "use lockctl policy apply");
     else
-        report_reload(daemon, "classes",
+        report_reload(daemon, RELOAD_CLASSES,
                       arbiter_node_reload_policy(daemon->node, &error), &error);
     daemon->tls_trouble.code = HF_ERR_OK;
     if (daemon->tls)
-        report_reload(daemon, "certificates",
-                      hf_tls_reload(daemon->tls, &error), &error);
+        report_reload(daemon, RELOAD_TLS, hf_tls_reload(daemon->tls, &error),
+                      &error);
     for (size_t i = 0; daemon->is_on_etcd && i < daemon->store_count; i++) {
         struct hf_store *store = daemon->stores[i].store;
 
-        report_reload(daemon, "credentials for etcd",
+        report_reload(daemon, RELOAD_ETCD,
                       arbiter_cluster_reload(store, &error), &error);
     }
     if (changed)
@@ -257,9 +263,11 @@ static struct hf_time reload_changed_certificates(struct daemon *daemon,
         if (!trouble->code)
             daemon->tls_trouble_due = hf_time_add(now, TLS_SETTLE_LIMIT);
         trouble->code = hf_tls_reload(daemon->tls, trouble);
+        if (!trouble->code)
+            daemon->has_reload_failed[RELOAD_TLS] = false;
     }
     if (trouble->code && hf_time_reached(daemon->tls_trouble_due, now)) {
-        report_reload(daemon, "certificates", trouble->code, trouble);
+        report_reload(daemon, RELOAD_TLS, trouble->code, trouble);
         trouble->code = HF_ERR_OK;
     }
     return hf_time_add(now, TLS_CHECK_EVERY);
@@ -296,6 +304,7 @@ static struct hf_time run_turn(struct daemon *daemon)
         arbiter_store_notice(daemon->is_on_etcd, daemon->stores[i].label,
                              daemon->stores[i].store);
     wake_at = hf_time_min(wake_at, reload_changed_certificates(daemon, now));
+    wake_at = hf_time_min(wake_at, peers_tick(daemon->peers, now));
     wake_at = hf_time_min(wake_at, arbiter_oidc_tick(&daemon->oidc, now));
     for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
         wake_at = hf_time_min(wake_at,
@@ -350,6 +359,7 @@ static void stop_daemon(struct daemon *daemon)
     if (daemon->server)
         hf_server_close(daemon->server);
     arbiter_node_close(daemon->node);
+    peers_free(daemon->peers);
     arbiter_oidc_clear(&daemon->oidc);
     for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
         arbiter_oidc_clear(&daemon->kubernetes[i]);

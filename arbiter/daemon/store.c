@@ -379,6 +379,17 @@ enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
     return HF_ERR_OK;
 }
 
+uint64_t arbiter_snapshot_time(const struct arbiter_options *options)
+{
+    const char *folder = options->etcd_state;
+    char path[PATH_MAX];
+    struct stat about;
+
+    (void)snprintf(path, sizeof(path), "%s/snapshot.stamp",
+                   folder ? folder : "");
+    return folder && stat(path, &about) == 0 ? (uint64_t)about.st_mtime : 0;
+}
+
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store)
 {
     if (is_cluster)

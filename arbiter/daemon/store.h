@@ -45,6 +45,9 @@ void arbiter_store_notice(bool is_cluster, const char *label,
 enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
                                  struct hf_sys *sys, struct shard_setup *to,
                                  struct hf_error *error);
+/* Return when holdfast-snapshot.service last succeeded on this machine, in
+ * seconds since 1970, or 0 if it never has. */
+uint64_t arbiter_snapshot_time(const struct arbiter_options *options);
 /* Return how many commits have written to the store since it was opened. */
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
 

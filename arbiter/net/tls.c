@@ -253,6 +253,32 @@ int64_t hf_tls_expires(const struct hf_tls *tls)
     return own ? hf_tls_expiry_of(own) : 0;
 }
 
+/* Lower *earliest, which is 0 at first, to the expiry of `ca`, which may be
+ * NULL. */
+static void note_ca_expiry(const X509 *ca, int64_t *earliest)
+{
+    if (!ca || hf_is_short_lived(hf_tls_start_of(ca), hf_tls_expiry_of(ca)))
+        return;
+    if (!*earliest || hf_tls_expiry_of(ca) < *earliest)
+        *earliest = hf_tls_expiry_of(ca);
+}
+
+int64_t hf_tls_ca_expires(const struct hf_tls *tls)
+{
+    const STACK_OF(X509_OBJECT) *trusted =
+        X509_STORE_get0_objects(SSL_CTX_get_cert_store(tls->context));
+    STACK_OF(X509) *chain = NULL;
+    int64_t earliest = 0;
+
+    for (int i = 0; i < sk_X509_OBJECT_num(trusted); i++)
+        note_ca_expiry(X509_OBJECT_get0_X509(sk_X509_OBJECT_value(trusted, i)),
+                       &earliest);
+    (void)SSL_CTX_get0_chain_certs(tls->context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        note_ca_expiry(sk_X509_value(chain, i), &earliest);
+    return earliest;
+}
+
 void hf_tls_free(struct hf_tls *tls)
 {
     if (!tls)

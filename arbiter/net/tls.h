@@ -44,6 +44,10 @@ bool hf_tls_has_changed(const struct hf_tls *tls);
  * seconds since 1970. */
 int64_t hf_tls_issued(const struct hf_tls *tls);
 int64_t hf_tls_expires(const struct hf_tls *tls);
+/* Return when the first CA expires, among those for clients and those in the
+ * server's chain, in seconds since 1970, or 0 if there is none. Short-lived CAs
+ * are left out, because they are replaced automatically. */
+int64_t hf_tls_ca_expires(const struct hf_tls *tls);
 /* Free the configuration. Connections that use it may stay open. `tls` may be
  * NULL. */
 void hf_tls_free(struct hf_tls *tls);

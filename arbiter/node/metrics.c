@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "arbiter/node/checks.h"
 #include "arbiter/node/health.h"
 #include "arbiter/node/job_metrics.h"
 
@@ -165,6 +166,25 @@ void metrics_for_shards(const struct arbiter_node *node, struct hf_buf *to,
     }
 }
 
+static void print_checks(const struct arbiter_node *node, struct hf_buf *to)
+{
+    struct hf_health health;
+
+    metrics_head(to, "check", "gauge",
+                 "0: ok, 1: warning, 2: critical. lockctl doctor says why.");
+    if (checks_run(node, &health))
+        to->failed = HF_ERR_NOMEM;
+    for (size_t i = 0; i < health.check_count; i++) {
+        const struct hf_check *check = &health.checks[i];
+
+        (void)hf_buf_printf(to, "holdfast_check{check=\"%s%s%s\"} %d\n",
+                            check->name,
+                            check->cluster[0] ? "\",cluster=\"" : "",
+                            check->cluster, (int)check->level);
+    }
+    hf_health_clear(&health);
+}
+
 static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
 {
     enum {
@@ -284,6 +304,7 @@ enum hf_err metrics_print(const struct arbiter_node *node,
     metrics_one(to, "time_seconds", "gauge",
                 "The clock of the arbiter, since 1970.",
                 (uint64_t)(node->context.wall.ns / 1000000000));
+    print_checks(node, to);
     print_stores(node, to);
     print_store_ids(node, to);
     if (node->context.is_on_etcd)

@@ -10,6 +10,7 @@
 #include "api/wire.h"
 #include "arbiter/config/config.h"
 #include "arbiter/identity/identity.h"
+#include "arbiter/node/checks.h"
 #include "arbiter/node/health.h"
 #include "arbiter/node/metrics.h"
 #include "base/hex.h"
@@ -24,7 +25,7 @@ enum { PAGE_MAX = 32 << 20, NONCE_BYTES = 16 };
     "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " \
     "frame-ancestors 'none'"
 
-enum page { HTML, HEALTH, READY, RENEWING, METRICS, OPENAPI, PAGES };
+enum page { HTML, HEALTH, CHECKS, READY, RENEWING, METRICS, OPENAPI, PAGES };
 
 static const struct {
     const char *path;
@@ -32,6 +33,7 @@ static const struct {
 } pages[PAGES] = {
     [HTML] = {"/", "text/html; charset=utf-8"},
     [HEALTH] = {"/healthz", "text/plain; charset=utf-8"},
+    [CHECKS] = {"/health", "application/json"},
     [READY] = {"/readyz", "text/plain; charset=utf-8"},
     [RENEWING] = {"/renewz", "text/plain; charset=utf-8"},
     [METRICS] = {"/metrics", "text/plain; version=0.0.4; charset=utf-8"},
@@ -65,6 +67,17 @@ static void print_html(const char *nonce, struct hf_buf *to)
     (void)hf_buf_add_str(to, at);
 }
 
+static void print_checks(const struct arbiter_node *node, struct hf_buf *to)
+{
+    struct hf_health health;
+
+    if (checks_run(node, &health) ||
+        hf_field_encode(hf_health_fields, &health, to))
+        to->failed = HF_ERR_NOMEM;
+    (void)hf_buf_add_str(to, "\n");
+    hf_health_clear(&health);
+}
+
 /* Append the body of a page to `to`, and return its HTTP status. */
 static int print_page(const struct arbiter_node *node,
                       const struct hf_peer *peer, enum page page,
@@ -85,6 +98,8 @@ static int print_page(const struct arbiter_node *node,
     }
     if (page == HTML)
         print_html(nonce, to);
+    else if (page == CHECKS)
+        print_checks(node, to);
     else if (page == METRICS)
         (void)metrics_print(
             node,

@@ -14,6 +14,7 @@
 
 #include <stdbool.h>
 
+#include "api/health.h"
 #include "api/request.h"
 #include "arbiter/platform/exchange.h"
 #include "base/buf.h"
@@ -163,6 +164,10 @@ struct arbiter_platform_ops {
      * called, the text in `to` ends with samples of holdfast_refused_total, so
      * the platform's output may begin with more samples of that metric. */
     void (*print_metrics)(struct arbiter_platform *platform, struct hf_buf *to);
+    /* Add the results of the checks that only the platform can make, and the
+     * servers that run arbiters. */
+    void (*run_checks)(struct arbiter_platform *platform,
+                       struct hf_health *health);
 };
 
 /* Every implementation has this struct as its first member. */

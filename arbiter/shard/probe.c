@@ -203,6 +203,15 @@ bool probe_is_unanswered(const struct probe *probe)
            probe->report.trouble.code == HF_ERR_UNAVAILABLE;
 }
 
+bool probe_lacks_majority(const struct probe *probe)
+{
+    enum hf_err last = probe->report.trouble.code;
+
+    /* Any other error comes from an etcd that answers but must not be used. */
+    return probe->context->is_on_etcd && probe_is_unanswered(probe) &&
+           (!last || last == HF_ERR_UNAVAILABLE);
+}
+
 enum hf_err probe_check(const struct probe *probe, bool for_grants,
                         struct hf_error *why)
 {
@@ -211,6 +220,11 @@ enum hf_err probe_check(const struct probe *probe, bool for_grants,
 
     if (probe->context->is_draining)
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "the arbiter is stopping");
+    else if (probe_lacks_majority(probe))
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE, PROBE_NO_MAJORITY " (%s)",
+                           probe->report.trouble.code
+                               ? probe->report.trouble.text
+                               : "no answer in time");
     else if (is_unanswered_for(probe, UNREACHABLE_AFTER))
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE,
                            "the store does not answer");

@@ -65,6 +65,11 @@ bool probe_is_slow(const struct probe *probe);
 /* Has the current request been unanswered for 5 s, or has the last request
  * failed with UNAVAILABLE? */
 bool probe_is_unanswered(const struct probe *probe);
+/* Is the store an etcd cluster that leaves the probe unanswered? An arbiter
+ * cannot tell whether most members are down or it is cut off from them, and
+ * PROBE_NO_MAJORITY describes both cases. */
+bool probe_lacks_majority(const struct probe *probe);
+#define PROBE_NO_MAJORITY "no majority of etcd's members answers this arbiter"
 /* Check that the shard can renew sessions and, if `for_grants` is set, also
  * grant keys. Errors: UNAVAILABLE, SEALED, and those of the store. */
 enum hf_err probe_check(const struct probe *probe, bool for_grants,

@@ -594,6 +594,17 @@ struct hf_store_checks {
     uint32_t members_agree;
 };
 
+/* What the last comparison of a cluster's data has shown of one member. */
+struct hf_store_member {
+    char address[272]; /* HOST:PORT, as it is configured */
+    bool has_answered; /* with the same data as the other members */
+    char why[160];     /* why the connection has failed, or "" */
+    /* When its certificate expires, and when the first of the CAs above that
+     * certificate does. In seconds since 1970, or 0 if unknown. */
+    int64_t certificate_expires;
+    int64_t ca_expires;
+};
+
 /* The current condition of a store, for health checks. */
 struct hf_store_status {
     /* Why the store currently refuses new keys on leases, or "" if it accepts
@@ -604,6 +615,10 @@ struct hf_store_status {
     char version[32];
     uint64_t bytes_used;
     uint64_t bytes_quota;
+    /* The members of a cluster, once they have been compared. The store owns
+     * the list, and cannot update it while the cluster has no quorum. */
+    const struct hf_store_member *members;
+    size_t member_count;
 };
 
 /*

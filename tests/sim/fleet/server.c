@@ -144,6 +144,12 @@ static void log_line(struct arbiter_platform *platform,
                   server_of(platform)->machine->name, "logs: %s", line);
 }
 
+static void run_checks(struct arbiter_platform *platform,
+                       struct hf_health *health)
+{
+    hf_health_add_server(health, server_of(platform)->machine->name, "", NULL);
+}
+
 static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)
 {
     (void)platform;
@@ -162,6 +168,7 @@ static const struct arbiter_platform_ops platform_ops = {
     .start_worker = start_worker,
     .log = log_line,
     .print_metrics = print_metrics,
+    .run_checks = run_checks,
 };
 
 /* ---- the process --------------------------------------------------------- */

@@ -46,7 +46,7 @@ static void send_raw_request(struct hf_sim_random *random,
 {
     static const struct hf_http_request requests[] = {
         {.method = "GET", .target = "/"},
-        {.method = "GET", .target = "/healthz"},
+        {.method = "GET", .target = "/health"},
         {.method = "GET", .target = "/readyz"},
         {.method = "GET", .target = "/renewz"},
         {.method = "GET", .target = "/metrics"},

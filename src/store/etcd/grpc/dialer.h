@@ -56,6 +56,7 @@ struct hf_channel {
     const struct hf_channel_ops *ops;
     /* A message that says why the state is HF_CHANNEL_FAILED. */
     char why[HF_CHANNEL_WHY_SIZE];
+    struct hf_chain_expiry expiry;
 };
 
 struct hf_dialer;

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/socket.h>
 
 /* One address of one member. */
@@ -23,6 +24,13 @@ struct hf_endpoint {
     /* The host without the port. TLS checks the server's certificate against
      * it. */
     char host[256];
+};
+
+/* When the certificates that a member has shown in a TLS handshake expire, in
+ * seconds since 1970. Both are 0 if there was no handshake. */
+struct hf_chain_expiry {
+    int64_t certificate;
+    int64_t ca; /* the earliest among the CAs above the certificate */
 };
 
 enum { HF_ENDPOINTS_MAX = 32 };

@@ -326,6 +326,11 @@ int64_t hf_grpc_certificate_expires(const struct hf_grpc *grpc)
     return grpc->dialer->ops->certificate_expires(grpc->dialer);
 }
 
+struct hf_chain_expiry hf_grpc_member_expiry(const struct hf_grpc *grpc)
+{
+    return grpc->channel ? grpc->channel->expiry : (struct hf_chain_expiry){0};
+}
+
 size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc)
 {
     return grpc->is_side ? 1 : grpc->dialer->endpoints.count;

@@ -39,6 +39,8 @@ enum hf_err hf_grpc_reload(struct hf_grpc *grpc, struct hf_error *error);
  * there is no client certificate.
  */
 int64_t hf_grpc_certificate_expires(const struct hf_grpc *grpc);
+/* Return when the certificates of the connected member expire. */
+struct hf_chain_expiry hf_grpc_member_expiry(const struct hf_grpc *grpc);
 /* Return the number of member addresses that the handle can use. */
 size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc);
 /*

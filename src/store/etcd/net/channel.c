@@ -70,6 +70,7 @@ static void finish_connecting(struct tcp_channel *tcp)
     } else if (status) {
         fail_errno(tcp, -status);
     } else {
+        tcp->channel.expiry = hf_connection_expiry(&tcp->connection);
         tcp->h2 = hf_h2_new(tcp->ready, tcp->endpoint.authority, tcp->is_https);
         tcp->can_read = tcp->can_write = true;
         if (!tcp->h2)

@@ -51,6 +51,10 @@ void hf_connection_close(struct hf_connection *connection);
  */
 int hf_connection_ready(struct hf_connection *connection, char *why,
                         size_t size);
+/* Return when the member's certificates expire. The connection must be ready.
+ */
+struct hf_chain_expiry
+hf_connection_expiry(const struct hf_connection *connection);
 /* These two work like recv(2) and send(2), but return -errno for an error. */
 ssize_t hf_connection_read(struct hf_connection *connection, void *to,
                            size_t size);

@@ -174,14 +174,19 @@ void hf_connection_tls_free(struct hf_connection_tls *tls)
     free(tls);
 }
 
-int64_t hf_connection_tls_expires(const struct hf_connection_tls *tls)
+static int64_t expiry_of(const X509 *certificate)
 {
-    const X509 *own = SSL_CTX_get0_certificate(tls->context);
     struct tm end;
 
-    return own && ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) == 1
-               ? timegm(&end)
-               : 0;
+    if (!certificate ||
+        ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1)
+        return 0;
+    return timegm(&end);
+}
+
+int64_t hf_connection_tls_expires(const struct hf_connection_tls *tls)
+{
+    return expiry_of(SSL_CTX_get0_certificate(tls->context));
 }
 
 /* ---- connections --------------------------------------------------------- */
@@ -286,6 +291,24 @@ int hf_connection_tls_handshake(void *ssl, char *why, size_t size)
     }
     ERR_clear_error();
     return -EPROTO;
+}
+
+struct hf_chain_expiry
+hf_connection_expiry(const struct hf_connection *connection)
+{
+    const STACK_OF(X509) *chain =
+        connection->ssl ? SSL_get0_verified_chain(connection->ssl) : NULL;
+    struct hf_chain_expiry expiry = {0};
+
+    for (int i = 0; chain && i < sk_X509_num(chain); i++) {
+        int64_t expires = expiry_of(sk_X509_value(chain, i));
+
+        if (i == 0)
+            expiry.certificate = expires;
+        else if (!expiry.ca || expires < expiry.ca)
+            expiry.ca = expires;
+    }
+    return expiry;
 }
 
 ssize_t hf_connection_tls_read(void *ssl, void *to, size_t size)

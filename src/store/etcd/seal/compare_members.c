@@ -31,6 +31,7 @@ struct member {
     struct hf_rpc call;
     enum { CONNECTING, REVISION, KEYS, AGREES } step;
     uint64_t id;
+    struct hf_store_member result; /* set when this member is finished */
 };
 
 struct hf_etcd_comparison {
@@ -49,13 +50,57 @@ struct hf_etcd_comparison {
     uint32_t agreeing;
     size_t open; /* how many members are not finished */
     struct member members[HF_ENDPOINTS_MAX];
+    /* The results of the last complete comparison, for status.members. */
+    struct hf_store_member published[HF_ENDPOINTS_MAX];
 };
+
+static struct hf_store_member describe_member(const struct hf_grpc *grpc,
+                                              bool has_answered)
+{
+    struct hf_chain_expiry expiry = hf_grpc_member_expiry(grpc);
+    struct hf_store_member result = {.has_answered = has_answered,
+                                     .certificate_expires = expiry.certificate,
+                                     .ca_expires = expiry.ca};
+
+    snprintf(result.address, sizeof(result.address), "%s",
+             hf_grpc_member(grpc));
+    snprintf(result.why, sizeof(result.why), "%s", hf_grpc_why(grpc));
+    return result;
+}
+
+/* Put the results into the store's status. A name with several IP addresses
+ * gets one entry, and has answered if any of the addresses has. */
+static void publish_results(struct hf_etcd *etcd)
+{
+    struct hf_store_member *published = etcd->comparison->published;
+    size_t count = 0;
+
+    for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++) {
+        const struct hf_store_member *result =
+            &etcd->comparison->members[i].result;
+        size_t at = 0;
+
+        if (!result->address[0])
+            continue;
+        while (at < count &&
+               strcmp(published[at].address, result->address) != 0)
+            at++;
+        if (at == count)
+            published[count++] = *result;
+        else if (result->has_answered)
+            published[at] = *result;
+    }
+    etcd->status.members = published;
+    etcd->status.member_count = count;
+    etcd->checks.members_agree = etcd->comparison->agreeing;
+}
 
 static void finish_member(struct hf_etcd_comparison *comparison,
                           struct member *member)
 {
     if (!member->grpc)
         return;
+    member->result = describe_member(member->grpc, member->id != 0);
     if (hf_grpc_any(member->grpc))
         hf_grpc_cancel(member->grpc, &member->call);
     hf_grpc_close(member->grpc);
@@ -254,7 +299,7 @@ struct hf_time hf_etcd_comparison_tick(struct hf_etcd *etcd)
             finish_member(etcd->comparison, member);
     }
     if (!etcd->comparison->open)
-        etcd->checks.members_agree = etcd->comparison->agreeing;
+        publish_results(etcd);
     return at;
 }
 
@@ -269,15 +314,18 @@ void hf_etcd_comparison_start(struct hf_etcd *etcd)
     size_t count = hf_grpc_endpoint_count(etcd->grpc);
     struct hf_etcd_comparison *comparison;
 
-    if (count == 1) {
-        etcd->checks.members_agree = 1;
-        return;
-    }
     if (!etcd->comparison)
         etcd->comparison = calloc(1, sizeof(*etcd->comparison));
     comparison = etcd->comparison;
     if (!comparison || comparison->open)
         return;
+    memset(comparison->members, 0, sizeof(comparison->members));
+    if (count == 1) {
+        comparison->members[0].result = describe_member(etcd->grpc, true);
+        comparison->agreeing = 1;
+        publish_results(etcd);
+        return;
+    }
     comparison->revision = etcd->revision;
     comparison->agreeing = 0;
     comparison->end_size = 0;

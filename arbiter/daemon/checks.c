@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The checks of the service that only the daemon can make; see checks.h. */
+#include "arbiter/daemon/checks.h"
+
+#include "arbiter/config/paths.h"
+#include "arbiter/daemon/daemon.h"
+#include "arbiter/daemon/store.h"
+#include "arbiter/identity/identity.h"
+#include "base/duration.h"
+
+enum { SNAPSHOT_OLD_S = 2 * 3600 }; /* four periods of the snapshot timer */
+
+static void check_certificates(const struct daemon *daemon,
+                               struct hf_health *health)
+{
+    int64_t expires = hf_tls_expires(daemon->tls);
+
+    if (hf_is_short_lived(hf_tls_issued(daemon->tls), expires) &&
+        expires > health->now_ms / 1000)
+        hf_health_add(health, "certificate", "", HF_CHECK_OK, "",
+                      "the arbiter's certificate is short-lived, and valid");
+    else
+        hf_health_add_expiry(
+            health, "certificate", "", "the arbiter's certificate", expires,
+            arbiter_has_own_tls(daemon->options)
+                ? "restart that arbiter, which renews it"
+                : "replace the file tls.certificate of that arbiter");
+    hf_health_add_expiry(health, "ca", "", "a CA of the arbiters and hosts",
+                         hf_tls_ca_expires(daemon->tls),
+                         "replace it, or remove it if it is unused: see "
+                         "\"Rotate the CA\" in operations.md");
+    hf_health_add(health, "hosts", "",
+                  daemon->expiry.count ? HF_CHECK_WARNING : HF_CHECK_OK,
+                  "lockctl host ls and the arbiter's log name them; run "
+                  "lockctl host renew there",
+                  "hosts whose certificates expire within 30 days: %zu",
+                  daemon->expiry.count);
+}
+
+static void check_snapshot(const struct daemon *daemon,
+                           struct hf_health *health)
+{
+    int64_t saved = (int64_t)arbiter_snapshot_time(daemon->options);
+    int64_t age = health->now_ms / 1000 - saved;
+
+    if (!saved)
+        hf_health_add(health, "snapshot", "", HF_CHECK_WARNING,
+                      "run systemctl start holdfast-snapshot there",
+                      "this server has never saved a snapshot of etcd");
+    else
+        hf_health_add(health, "snapshot", "",
+                      age > SNAPSHOT_OLD_S ? HF_CHECK_WARNING : HF_CHECK_OK,
+                      "see journalctl -u holdfast-snapshot there",
+                      "this server's last snapshot of etcd is %s old",
+                      hf_duration_print(hf_span_ms(age * 1000)).text);
+}
+
+static void check_issuer(const struct arbiter_oidc *issuer, const char *prefix,
+                         const char *name, struct hf_health *health)
+{
+    hf_health_add(health, "issuer", "",
+                  issuer->has_failed ? HF_CHECK_WARNING : HF_CHECK_OK,
+                  "its tokens are refused, or will be within an hour; see the "
+                  "log of that arbiter",
+                  "%s%s%s", prefix, name,
+                  issuer->has_failed ? " is unreachable" : "");
+}
+
+static void check_reload(const struct daemon *daemon, struct hf_health *health)
+{
+    bool has_failed = false;
+
+    for (size_t i = 0; i < RELOAD_KINDS; i++)
+        has_failed |= daemon->has_reload_failed[i];
+    hf_health_add(health, "reload", "",
+                  has_failed ? HF_CHECK_WARNING : HF_CHECK_OK,
+                  "it may not start with them: correct what arbiter --check or "
+                  "the log names, and reload it",
+                  "%s",
+                  has_failed ? "the arbiter could not load changed files"
+                             : "no file was rejected");
+}
+
+/* Idle connections do not count, because the server closes them to make room.
+ */
+static void check_connections(const struct daemon *daemon,
+                              struct hf_health *health)
+{
+    struct hf_server_count count;
+    unsigned int used;
+
+    hf_server_count(daemon->server, &count);
+    used = count.connections - count.idle;
+    if (hf_health_is_near(used, daemon->connections_max))
+        hf_health_add(health, "limits", "", HF_CHECK_WARNING,
+                      "raise --connections and LimitNOFILE, or add an arbiter",
+                      "this arbiter uses %u of its %u connections", used,
+                      daemon->connections_max);
+}
+
+void daemon_run_checks(struct arbiter_platform *platform,
+                       struct hf_health *health)
+{
+    const struct daemon *daemon = (const struct daemon *)platform;
+    const struct arbiter_options *options = daemon->options;
+    struct arbiter_address own;
+    struct hf_error error;
+
+    if (daemon->is_on_etcd) {
+        check_snapshot(daemon, health);
+        hf_health_add_expiry(
+            health, "etcd-client", "", "the arbiter's certificate for etcd",
+            arbiter_cluster_certificate_expires(daemon->stores[0].store),
+            "see \"Renew the certificates of etcd\" in operations.md");
+    }
+    if (daemon->tls)
+        check_certificates(daemon, health);
+    if (options->oidc.issuer)
+        check_issuer(&daemon->oidc, "", "oidc", health);
+    for (size_t i = 0; i < options->kubernetes_count; i++)
+        check_issuer(&daemon->kubernetes[i], HF_POD_PREFIX,
+                     options->kubernetes[i].name, health);
+    check_reload(daemon, health);
+    check_connections(daemon, health);
+    peers_check(daemon->peers, health);
+    if (!daemon->peers && !arbiter_public_address(options, &own, &error))
+        hf_health_add_server(
+            health, options->address ? options->address : own.name, "", NULL);
+}

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds out whether the other arbiters are running; see peers.h. */
+#include "arbiter/daemon/peers.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "store/etcd/net/resolver.h"
+
+/* A connection has this long to be established. The next one follows at once.
+ */
+#define ROUND_EVERY hf_span_ms(2000)
+/* An arbiter is down after this many rounds in a row without a connection. The
+ * first rounds after our start only look up the names. */
+enum { MISSED_MAX = 3 };
+
+struct peers {
+    const char *own_address;               /* may be NULL */
+    struct hf_endpoint_list named;         /* one entry for each arbiter */
+    unsigned int missed[HF_ENDPOINTS_MAX]; /* in the order of `named` */
+    struct hf_endpoint_list resolved;      /* one entry for each IP address */
+    struct hf_connection connections[HF_ENDPOINTS_MAX]; /* to `resolved` */
+    struct hf_resolver *resolver;
+    int epoll; /* for the resolver, whose answers are collected in each round */
+    struct hf_time next_at;
+};
+
+static enum hf_err read_addresses(const char *list, struct hf_endpoint_list *to,
+                                  struct hf_error *error)
+{
+    struct hf_buf urls = HF_BUF_INIT(sizeof(*to));
+    enum hf_err err = HF_ERR_OK;
+
+    (void)hf_buf_add_str(&urls, "https://");
+    for (const char *at = list; *at; at++) {
+        (void)hf_buf_add(&urls, at, 1);
+        if (*at == ',')
+            (void)hf_buf_add_str(&urls, "https://");
+    }
+    if (urls.failed || hf_endpoints_read(urls.data, to, error))
+        err = hf_error_set(
+            error, HF_ERR_CONFIG,
+            "arbiters: give at most %d addresses of the form NAME:PORT",
+            HF_ENDPOINTS_MAX);
+    hf_buf_clear(&urls);
+    return err;
+}
+
+enum hf_err peers_new(const struct arbiter_options *options,
+                      struct peers **made, struct hf_error *error)
+{
+    struct peers *peers;
+
+    *made = NULL;
+    if (!options->arbiters)
+        return HF_ERR_OK;
+    *made = peers = calloc(1, sizeof(*peers));
+    if (!peers)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    peers->own_address = options->address;
+    peers->epoll = epoll_create1(EPOLL_CLOEXEC);
+    for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++)
+        peers->connections[i].fd = -1;
+    if (read_addresses(options->arbiters, &peers->named, error))
+        return error->code;
+    peers->resolved = peers->named;
+    if (peers->epoll >= 0)
+        peers->resolver = hf_resolver_new(&peers->named, peers->epoll);
+    if (!peers->resolver)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    return HF_ERR_OK;
+}
+
+static void close_connections(struct peers *peers)
+{
+    for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++)
+        hf_connection_close(&peers->connections[i]);
+}
+
+void peers_free(struct peers *peers)
+{
+    if (!peers)
+        return;
+    close_connections(peers);
+    hf_resolver_free(peers->resolver);
+    if (peers->epoll >= 0)
+        (void)close(peers->epoll);
+    free(peers);
+}
+
+/* We do not connect to ourselves, since that may fail behind NAT. */
+static bool is_own(const struct peers *peers, const char *address)
+{
+    return peers->own_address && strcmp(peers->own_address, address) == 0;
+}
+
+/* Has any IP address of this arbiter accepted the connection of this round? */
+static bool has_accepted(struct peers *peers, const char *address)
+{
+    char unused[1];
+
+    for (size_t i = 0; i < peers->resolved.count; i++) {
+        if (peers->connections[i].fd >= 0 &&
+            strcmp(peers->resolved.at[i].authority, address) == 0 &&
+            hf_connection_ready(&peers->connections[i], unused,
+                                sizeof(unused)) == 0)
+            return true;
+    }
+    return false;
+}
+
+struct hf_time peers_tick(struct peers *peers, struct hf_time now)
+{
+    if (!peers)
+        return HF_TIME_NEVER;
+    if (!hf_time_reached(peers->next_at, now))
+        return peers->next_at;
+    for (size_t i = 0; i < peers->named.count; i++) {
+        const char *address = peers->named.at[i].authority;
+
+        if (is_own(peers, address) || has_accepted(peers, address))
+            peers->missed[i] = 0;
+        else if (peers->missed[i] < MISSED_MAX)
+            peers->missed[i]++;
+    }
+    close_connections(peers);
+    (void)hf_resolver_step(peers->resolver, &peers->resolved, now);
+    for (size_t i = 0; i < peers->resolved.count; i++) {
+        const struct hf_endpoint *endpoint = &peers->resolved.at[i];
+
+        if (endpoint->address_size && !is_own(peers, endpoint->authority))
+            (void)hf_connection_open(&peers->connections[i], endpoint, NULL);
+    }
+    peers->next_at = hf_time_add(now, ROUND_EVERY);
+    return peers->next_at;
+}
+
+void peers_check(const struct peers *peers, struct hf_health *health)
+{
+    if (!peers)
+        return;
+    hf_health_add(health, "arbiters", "", HF_CHECK_OK, "",
+                  "none of %zu is down", peers->named.count);
+    for (size_t i = 0; i < peers->named.count; i++) {
+        const char *address = peers->named.at[i].authority;
+        bool is_down = peers->missed[i] == MISSED_MAX;
+
+        hf_health_add_server(health, address, "",
+                             is_down ? "the arbiter does not answer" : NULL);
+        if (is_down)
+            hf_health_add(health, "arbiters", "", HF_CHECK_WARNING,
+                          "see systemctl status holdfast-arbiter there, and "
+                          "check that the port is open between the servers",
+                          "the arbiter at %s does not answer", address);
+    }
+}

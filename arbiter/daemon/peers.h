@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds out whether the arbiters in the setting "arbiters" are running, by
+ * opening a TCP connection to each of them every few seconds. The result is
+ * only reported; no lock depends on it. An arbiter that hangs still accepts
+ * connections, and is left to the watchdog of systemd. No function blocks.
+ */
+#ifndef ARBITER_DAEMON_PEERS_H
+#define ARBITER_DAEMON_PEERS_H
+
+#include "api/health.h"
+#include "arbiter/config/config.h"
+
+struct peers;
+
+/* Set *peers to a new object, or to NULL if the settings list no arbiters. The
+ * other functions accept NULL. `options` must outlive the object. Call
+ * peers_free also after an error. Errors: CONFIG, NOMEM. */
+enum hf_err peers_new(const struct arbiter_options *options,
+                      struct peers **peers, struct hf_error *error);
+void peers_free(struct peers *peers);
+/* Do the work that is due. Returns when to call this again. */
+struct hf_time peers_tick(struct peers *peers, struct hf_time now);
+/* Add the check "arbiters", and the server of each arbiter. */
+void peers_check(const struct peers *peers, struct hf_health *health);
+
+#endif

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The checks of the stores and of the load; see checks.h. */
+#include "arbiter/node/checks.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "arbiter/node/health.h"
+#include "base/duration.h"
+
+enum {
+    SPACE_PERCENT = 60, /* new locks are refused at 80 % */
+    /* etcd keeps old revisions for five minutes, so a trail that lags by more
+     * than that loses changes. */
+    TRAIL_LATE_S = 120
+};
+
+/* Print the time from `start` to `end` in whole seconds, but at least 0. */
+static struct hf_duration_text print_span(struct hf_time start,
+                                          struct hf_time end)
+{
+    int64_t seconds = hf_time_since(end, start).ns / 1000000000;
+
+    return hf_duration_print(hf_span_ms(seconds > 0 ? seconds * 1000 : 0));
+}
+
+/* ---- can locks be granted? ----------------------------------------------- */
+
+static void report_seal(const struct shard *shard, struct hf_time now,
+                        const char *why, struct hf_health *health)
+{
+    const struct probe_report *report = probe_report(shard->probe);
+    const char *cluster = shard->config.name;
+
+    if (report->checks.failed[0])
+        hf_health_add(
+            health, "seal", cluster, HF_CHECK_CRITICAL,
+            "if lockctl cluster restore is running, wait: it opens the store "
+            "when those leases and longest_ttl of clusters.yaml (10m after "
+            "arbiter join) are over, and prints the time left. Otherwise etcd "
+            "has lost data: see \"Restore\" in operations.md",
+            "%s; noticed %s ago, and the known leases end in %s", why,
+            print_span(report->checks.sealed_at, now).text,
+            print_span(now, *shard_traits(shard)->lost_leases_end).text);
+    else if (!report->epoch)
+        hf_health_add(health, "seal", cluster, HF_CHECK_CRITICAL,
+                      "see \"Restore\" or \"Set up\" in operations.md", "%s",
+                      why);
+    else
+        hf_health_add(health, "seal", cluster, HF_CHECK_CRITICAL,
+                      "if lockctl epoch advance is running, wait until the "
+                      "leases have ended; with --dry-run it says how long that "
+                      "takes. If it was interrupted, run it again",
+                      "%s", why);
+}
+
+/* The checks "majority", "seal" and "grants". Each is made only if those before
+ * it have passed, so that one cause raises one alert. */
+static void check_store(const struct arbiter_node *node,
+                        const struct shard *shard, struct hf_health *health)
+{
+    const char *cluster = shard->config.name;
+    struct hf_error why;
+    enum hf_err err = probe_check(shard->probe, true, &why);
+
+    if (probe_lacks_majority(shard->probe)) {
+        hf_health_add(
+            health, "majority", cluster, HF_CHECK_CRITICAL,
+            "start holdfast-etcd on the servers, and check the network between "
+            "them. If half or more have lost their data, you need lockctl "
+            "cluster restore: see \"Restore\" in operations.md",
+            "%s", why.text);
+        return;
+    }
+    if (node->context.is_on_etcd && probe_report(shard->probe)->has_answer)
+        hf_health_add(health, "majority", cluster, HF_CHECK_OK, "",
+                      "etcd answers");
+    if (err == HF_ERR_SEALED) {
+        report_seal(shard, node->context.now, why.text, health);
+        return;
+    }
+    if (!err) {
+        hf_health_add(health, "seal", cluster, HF_CHECK_OK, "", "not sealed");
+        err = policy_require(node->policy, &why);
+    }
+    hf_health_add(health, "grants", cluster,
+                  err ? HF_CHECK_CRITICAL : HF_CHECK_OK,
+                  "see journalctl -u holdfast-arbiter on that server", "%s",
+                  err ? why.text : "ready");
+}
+
+static void check_load(const struct arbiter_node *node,
+                       struct hf_health *health)
+{
+    struct hf_error why;
+    enum hf_err err = health_check_load(node, &why);
+
+    hf_health_add(health, "load", "", err ? HF_CHECK_CRITICAL : HF_CHECK_OK,
+                  "lockctl ls --live shows which jobs take the most locks",
+                  "%s", err ? why.text : "normal");
+}
+
+/* ---- what may stop the service later ------------------------------------- */
+
+/* A missing member is critical, because the next failure may stop all jobs. A
+ * rolling upgrade relies on that to wait for each server. */
+static void check_members(const struct shard *shard, struct hf_health *health)
+{
+    static const char remedy[] =
+        "see systemctl status holdfast-etcd on each server. If one is lost, "
+        "follow \"Replace a dead server\" in operations.md before another "
+        "fails";
+    const struct hf_store_status *status = shard_traits(shard)->status;
+    const struct hf_store_checks *checks = shard_traits(shard)->checks;
+    const char *cluster = shard->config.name;
+    enum hf_check_level level = checks->members_agree < checks->members
+                                    ? HF_CHECK_CRITICAL
+                                    : HF_CHECK_OK;
+
+    hf_health_add(health, "members", cluster, level, remedy,
+                  "%u of %u members of etcd answered with the same data",
+                  checks->members_agree, checks->members);
+    for (size_t i = 0; i < status->member_count; i++) {
+        const struct hf_store_member *member = &status->members[i];
+
+        if (member->has_answered)
+            continue;
+        if (member->why[0])
+            hf_health_add(health, "members", cluster, level, remedy, "%s",
+                          member->why);
+        else
+            hf_health_add(health, "members", cluster, level, remedy,
+                          "etcd at %s did not", member->address);
+    }
+}
+
+static void check_etcd_certificates(const struct shard *shard,
+                                    struct hf_health *health)
+{
+    static const char remedy[] =
+        "see \"Renew the certificates of etcd\" in operations.md";
+    const struct hf_store_status *status = shard_traits(shard)->status;
+    int64_t ca_expires = 0;
+
+    for (size_t i = 0; i < status->member_count; i++) {
+        const struct hf_store_member *member = &status->members[i];
+        char what[sizeof(member->address) + 32];
+
+        snprintf(what, sizeof(what), "the certificate of %s", member->address);
+        hf_health_add_expiry(health, "etcd-server", shard->config.name, what,
+                             member->certificate_expires, remedy);
+        if (member->ca_expires &&
+            (!ca_expires || member->ca_expires < ca_expires))
+            ca_expires = member->ca_expires;
+    }
+    hf_health_add_expiry(health, "etcd-ca", shard->config.name,
+                         "the CA of etcd", ca_expires, remedy);
+}
+
+static void check_space(const struct shard *shard, struct hf_health *health)
+{
+    const struct hf_store_status *status = shard_traits(shard)->status;
+    enum hf_check_level level = HF_CHECK_OK;
+
+    if (!status->bytes_quota)
+        return;
+    if (status->no_grants[0])
+        level = HF_CHECK_CRITICAL;
+    else if (status->bytes_used >= status->bytes_quota / 100 * SPACE_PERCENT)
+        level = HF_CHECK_WARNING;
+    hf_health_add(
+        health, "space", shard->config.name, level,
+        "no job starts above 80 %: see \"etcd is full\" in operations.md",
+        "etcd %s uses %" PRIu64 " of %" PRIu64 " MiB", status->version,
+        status->bytes_used >> 20, status->bytes_quota >> 20);
+}
+
+static void check_trail(const struct shard *shard, struct hf_time now,
+                        struct hf_health *health)
+{
+    const struct trail_health *trail = trail_health(shard->trail);
+    bool is_late = hf_time_reached(
+        hf_time_add(trail->whole_at, hf_span_ms(TRAIL_LATE_S * 1000)), now);
+
+    hf_health_add(health, "trail", shard->config.name,
+                  trail->trouble.code || is_late ? HF_CHECK_WARNING
+                                                 : HF_CHECK_OK,
+                  "locks are safe; see the log and the disk of that arbiter",
+                  "the history %shas %" PRIu64 " MiB, and is %s behind",
+                  trail->trouble.code ? "cannot be written, " : "",
+                  trail->bytes >> 20, print_span(trail->whole_at, now).text);
+}
+
+static void check_limits(const struct arbiter_node *node,
+                         struct hf_health *health)
+{
+    const char *near = admission_near_limit(node->admission);
+
+    hf_health_add(health, "limits", "", near ? HF_CHECK_WARNING : HF_CHECK_OK,
+                  "at the limit, jobs are refused: run fewer, or raise it "
+                  "(\"Overload\" in arbiter(8))",
+                  "in the last 15 minutes, %s",
+                  near ? near : "no limit was near");
+}
+
+static void add_etcd_servers(const struct shard *shard,
+                             struct hf_health *health)
+{
+    const struct hf_store_status *status = shard_traits(shard)->status;
+
+    for (size_t i = 0; status && i < status->member_count; i++) {
+        const char *trouble = NULL;
+
+        if (probe_lacks_majority(shard->probe))
+            trouble = "etcd has no majority";
+        else if (!status->members[i].has_answered)
+            trouble = "etcd does not answer";
+        hf_health_add_server(health, status->members[i].address,
+                             shard->config.name, trouble);
+    }
+}
+
+enum hf_err checks_run(const struct arbiter_node *node,
+                       struct hf_health *health)
+{
+    struct arbiter_platform *platform = node->context.platform;
+    bool has_majorities = true;
+
+    *health = (struct hf_health){.now_ms = node->context.wall.ns / 1000000};
+    for (size_t i = 0; i < node->shards.count; i++) {
+        const struct shard *shard = &node->shards.at[i];
+
+        check_store(node, shard, health);
+        add_etcd_servers(shard, health);
+        /* Without a majority, what we know of etcd is outdated, the trail falls
+         * behind, and requests pile up. Reporting that would hide the cause. */
+        if (probe_lacks_majority(shard->probe)) {
+            has_majorities = false;
+            continue;
+        }
+        if (node->context.is_on_etcd) {
+            check_members(shard, health);
+            check_space(shard, health);
+            check_etcd_certificates(shard, health);
+        }
+        check_trail(shard, node->context.now, health);
+    }
+    if (has_majorities)
+        check_load(node, health);
+    check_limits(node, health);
+    platform->ops->run_checks(platform, health);
+    return health->is_incomplete ? HF_ERR_NOMEM : HF_ERR_OK;
+}
