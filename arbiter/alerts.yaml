@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Prometheus alerts for arbiters that are scraped as job "holdfast". See
-# holdfast-reports(7). To change a limit, use a copy of this file.
+# holdfast-reports(7). To change a rule, use a copy of this file.
 groups:
 - name: holdfast-service
   rules:
@@ -10,27 +10,31 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: No arbiter can grant locks.
-      description: Jobs stop when their leases end. /readyz and the log say why.
+      description: Jobs stop when their leases end. Run lockctl doctor on a host.
   - alert: HoldfastArbiterDown
-    expr: up{job="holdfast"} == 0 or holdfast_ready == 0
+    expr: up{job="holdfast"} == 0
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.instance }} does not answer, or is not ready.'
-      description: /readyz and the log say why.
-  - alert: HoldfastMemberMissing
-    expr: min without (instance) (holdfast_etcd_members_missing) > 0
-    for: 10m
-    labels: {severity: warning}
-    annotations:
-      summary: A member of etcd does not answer, so the next failure may stop all jobs.
-      description: See systemctl status holdfast-etcd on each server.
-  - alert: HoldfastSealed
-    expr: max without (instance) (holdfast_sealed) == 1
+      summary: Prometheus cannot scrape {{ $labels.instance }}.
+      description: Run lockctl doctor on a host. If all is well there, check the certificate of Prometheus.
+  # The arbiters check the service themselves; see "Checks" in operations.md. A check raises
+  # one alert, however many arbiters report it. The delays let a server reboot in silence.
+  - alert: HoldfastCheckFailed
+    expr: max without (instance) (holdfast_check) == 2
+    for: 3m
     labels: {severity: critical}
     annotations:
-      summary: A store is sealed, and grants and renews nothing.
-      description: It stays so until a person opens it. Run lockctl cluster status.
+      summary: The check "{{ $labels.check }}" of the lock service fails.
+      description: Run lockctl doctor on a host, which gives the cause and the next step.
+  - alert: HoldfastCheckWarns
+    expr: max without (instance) (holdfast_check) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The check "{{ $labels.check }}" of the lock service gives a warning.
+      description: Run lockctl doctor on a host, which gives the cause and the next step.
+  # The other rules of this group are about rates, which need the history that Prometheus has.
   - alert: HoldfastOverloaded
     expr: increase(holdfast_refused_total{reason=~"full|shed"}[5m]) > 0
     for: 10m
@@ -38,12 +42,6 @@ groups:
     annotations:
       summary: '{{ $labels.instance }} keeps turning clients away.'
       description: Find the crowd with lockctl ls --live, or add an arbiter.
-  - alert: HoldfastLimitReached
-    expr: increase(holdfast_refused_total{reason="limit"}[15m]) > 0
-    labels: {severity: warning}
-    annotations:
-      summary: An identity has reached one of its limits at {{ $labels.instance }}.
-      description: Its jobs may not start, or fail unseen. The log of the arbiter names it.
   - alert: HoldfastErrors
     expr: |
       sum without (code) (rate(holdfast_requests_total{request=~"acquire|renew|release",code=~"5.."}[5m]))
@@ -73,31 +71,6 @@ groups:
     annotations:
       summary: A job tried to renew a lease that had expired or was revoked.
       description: Run lockctl history --failed.
-  - alert: HoldfastReloadFailed
-    expr: increase(holdfast_reload_failures_total[1h]) > 0
-    labels: {severity: warning}
-    annotations:
-      summary: '{{ $labels.instance }} kept its old classes or certificates.'
-      description: It would not start with the new ones. Run arbiter --check.
-  - alert: HoldfastCertificateExpires
-    expr: holdfast_certificate_expires_seconds - time() < 14 * 86400 * (1 - holdfast_certificate_short_lived)
-    labels: {severity: warning}
-    annotations:
-      summary: The certificate of {{ $labels.instance }} expires within 14 days, or is short-lived and has expired.
-      description: Replace it. If it is from the arbiter's own CA, restart the arbiter.
-  - alert: HoldfastIssuerUnreachable
-    expr: holdfast_issuer_unreachable == 1
-    for: 10m
-    labels: {severity: warning}
-    annotations:
-      summary: '{{ $labels.instance }} cannot get the keys of {{ $labels.issuer }}.'
-      description: Its logins or pods are refused within an hour. The log says why.
-  - alert: HoldfastHostCertificatesExpire
-    expr: max without (instance) (holdfast_client_certificates_expiring) > 0
-    labels: {severity: warning}
-    annotations:
-      summary: Certificates of hosts expire within 30 days.
-      description: The log names the hosts. Run lockctl host renew there.
 
 - name: holdfast-use
   rules:
@@ -166,15 +139,6 @@ groups:
     annotations:
       summary: A quota ({{ $labels.quota }}) has refused jobs.
       description: lockctl quota names the namespace.
-  - alert: HoldfastTrailBehind
-    # The trail is the arbiter's history of the locks, which it copies from etcd. etcd keeps
-    # old revisions for five minutes, so a trail that lags by more than that loses changes.
-    expr: holdfast_trail_lag_seconds > 120 or holdfast_trail_ok == 0
-    for: 1m
-    labels: {severity: warning}
-    annotations:
-      summary: The arbiter does not record the history of the locks.
-      description: See the log and the disk of {{ $labels.instance }}. Locks are not affected.
 
 # These metrics come from the file that "lockaudit tail --metrics" writes. Export it
 # with the textfile collector of node_exporter.

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl doctor` fetches the metrics and the readiness of each arbiter (lock
- * server) separately, checks them, and prints one line for each check.
+ * `lockctl doctor` prints the results of each arbiter's checks of the service
+ * (arbiter/node/checks.h). It adds what no arbiter can know: whether this host
+ * is set up well, whether it reaches each arbiter, and whether the arbiters
+ * agree.
  */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/health.h"
 #include "api/wire.h"
 #include "base/escape.h"
 #include "base/words.h"
@@ -16,36 +19,27 @@
 #include "client/open.h"
 #include "client/remote.h"
 #include "client/remote_open.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/cluster/move.h"
 #include "cmd/lockctl/cron/mistakes.h"
 #include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/trial_job.h"
 
-enum {
-    EXPIRES_SOON_S = 30 * 86400,
-    CLOCK_OFF_S = 2,
-    SNAPSHOT_OLD_S = 2 * 3600, /* four periods of the snapshot timer */
-    SPACE_PERCENT = 70, /* warn before 80 %, where new locks are refused */
-    TRAIL_LATE_S = 120, /* the same threshold as in the alert rule */
-    ANSWER_MAX = 1 << 20,
-    VERSION_SIZE = 32
-};
+enum { CLOCK_OFF_S = 2, ANSWER_MAX = 1 << 20, VERSION_SIZE = 32 };
 
 /* How the labels of the metric holdfast_issuer_unreachable begin. */
 #define ISSUER_LABEL "{issuer=\""
 
-enum page { METRICS, READINESS, PAGES };
-enum level { OK, WARNING, FAILURE };
+enum page { METRICS, HEALTH, PAGES };
+enum level {
+    OK = HF_CHECK_OK,
+    WARNING = HF_CHECK_WARNING,
+    FAILURE = HF_CHECK_CRITICAL
+};
 static const char *const level_names[] = {"ok", "warning", "failure"};
 
 struct doctor {
     struct lockctl *ctl;
     struct hf_json json;
     enum level worst;
-    /* The number of arbiters that have answered and use etcd. */
-    size_t etcd_arbiters;
     /* This host's certificate has been checked already. */
     bool has_seen_host;
     struct hf_http_client *http;
@@ -59,7 +53,7 @@ report_check(struct doctor *doctor, enum level level, const char *check,
              const char *where, const char *remedy, const char *format, ...)
 {
     struct hf_buf *out = &doctor->ctl->out;
-    char found[512];
+    char found[1024];
     va_list args;
 
     va_start(args, format);
@@ -78,16 +72,14 @@ report_check(struct doctor *doctor, enum level level, const char *check,
         hf_json_object_end(&doctor->json);
         return;
     }
-    (void)hf_buf_printf(out, "%-7s  %-11s  %s: ", level_names[level], check,
-                        where);
-    hf_escape_line(out, "%s%s%s", found, level ? "; " : "",
-                   level ? remedy : "");
+    hf_escape_line(out, "%-7s  %-11s  %s: %s%s%s", level_names[level], check,
+                   where, found, level ? "; " : "", level ? remedy : "");
 }
 
 /* ---- fetching and reading metrics ---------------------------------------- */
 
 /*
- * Requests /metrics and /readyz from all arbiter addresses in parallel. There
+ * Requests /metrics and /health from all arbiter addresses in parallel. There
  * is no failover, because each answer must come from the address that was
  * asked.
  */
@@ -95,7 +87,7 @@ static void fetch_pages(struct doctor *doctor)
 {
     static const struct hf_http_request requests[PAGES] = {
         [METRICS] = {.method = "GET", .target = "/metrics"},
-        [READINESS] = {.method = "GET", .target = "/readyz"}};
+        [HEALTH] = {.method = "GET", .target = "/health"}};
     struct hf_sys *sys = &doctor->ctl->sys;
     struct hf_time until = hf_time_add(sys->steady(sys), HF_FAILOVER_TIMEOUT);
     struct hf_http_client *http = doctor->http;
@@ -188,19 +180,33 @@ static void check_job(struct doctor *doctor)
                      "lockrun ran a trial job");
 }
 
-static void check_expiry(struct doctor *doctor, const char *where,
-                         int64_t expires, int64_t now, const char *remedy)
+static void report_results(struct doctor *doctor, const char *where,
+                           const struct hf_health *health)
 {
-    enum level level = OK;
+    for (size_t i = 0; i < health->check_count; i++) {
+        const struct hf_check *check = &health->checks[i];
+        enum level level = (enum level)check->level;
 
-    if (expires < 0)
-        return;
-    if (expires <= now)
-        level = FAILURE;
-    else if (expires < now + EXPIRES_SOON_S)
-        level = WARNING;
-    report_check(doctor, level, "certificate", where, remedy,
-                 "expires in %lld days", (long long)((expires - now) / 86400));
+        if (check->cluster[0])
+            report_check(doctor, level, check->name, where, check->remedy,
+                         "cluster %s: %s", check->cluster, check->found);
+        else
+            report_check(doctor, level, check->name, where, check->remedy, "%s",
+                         check->found);
+    }
+}
+
+static void check_own_certificate(struct doctor *doctor, const char *metrics,
+                                  int64_t now)
+{
+    struct hf_health health = {.now_ms = now * 1000};
+
+    hf_health_add_expiry(
+        &health, "certificate", "", "it",
+        metric_value(metrics, "caller_certificate_expires_seconds"),
+        "run lockctl host renew, and see why holdfast-renew.timer has not");
+    report_results(doctor, "this host", &health);
+    hf_health_clear(&health);
 }
 
 /*
@@ -224,132 +230,68 @@ static void check_clock(struct doctor *doctor, const char *where, int64_t time,
             "%lld s %s this host", llabs(off), off < 0 ? "behind" : "ahead of");
 }
 
-static void check_etcd(struct doctor *doctor, const char *where,
-                       const char *metrics, int64_t now)
+/* Checks that the call was answered with the status 200. */
+static enum hf_err check_answer(const struct hf_http_call *call,
+                                struct hf_error *error)
 {
-    int64_t used = metric_value(metrics, "store_used_bytes");
-    int64_t quota = metric_value(metrics, "store_quota_bytes");
-    int64_t saved = metric_value(metrics, "snapshot_timestamp_seconds");
-    char text[VERSION_SIZE];
+    if (!call->status)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s", call->error.text);
+    if (call->status == 200 && call->answer.size)
+        return HF_ERR_OK;
+    (void)hf_wire_read_problem(call->status,
+                               call->answer.size ? call->answer.data : "",
+                               call->answer.size, error);
+    return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s: %s",
+                        call->request->target, error->text);
+}
 
-    if (quota < 0)
-        return;
-    doctor->etcd_arbiters++;
-    if (quota > 0)
-        report_check(doctor, used * 100 >= quota * SPACE_PERCENT ? WARNING : OK,
-                     "space", where, "see \"etcd is full\" in operations.md",
-                     "etcd %s uses %lld of %lld MiB",
-                     metric_version(metrics, "etcd_info", text),
-                     (long long)used >> 20, (long long)quota >> 20);
-    if (saved <= 0 || now < 0)
-        report_check(doctor, WARNING, "snapshot", where,
-                     "run systemctl start holdfast-snapshot there",
-                     "none is known");
+static void report_service(struct doctor *doctor, const char *where,
+                           const struct hf_http_call *call)
+{
+    struct hf_health health = {.now_ms = 0};
+    struct hf_error error;
+
+    if (check_answer(call, &error) ||
+        hf_field_decode(hf_health_fields, call->answer.data, call->answer.size,
+                        &health, &error))
+        report_check(doctor, FAILURE, "health", where,
+                     "the service was not checked; if that arbiter is older "
+                     "than this host, upgrade it",
+                     "%s", error.text);
     else
-        report_check(
-            doctor, now - saved > SNAPSHOT_OLD_S ? WARNING : OK, "snapshot",
-            where, "see journalctl -u holdfast-snapshot there",
-            "the last one is %s old", age_print((now - saved) * 1000).text);
-}
-
-static void check_trail(struct doctor *doctor, const char *where,
-                        const char *metrics)
-{
-    int64_t lag = metric_value(metrics, "trail_lag_seconds");
-    bool is_stuck = false;
-
-    for (const char *at = metrics; (at = find_metric(at, "trail_ok"));)
-        is_stuck |= !strncmp(at + strcspn(at, " "), " 0", 2);
-    if (lag >= 0)
-        report_check(
-            doctor, is_stuck || lag > TRAIL_LATE_S ? WARNING : OK, "trail",
-            where, "locks are safe; see the log and the disk of that arbiter",
-            "%s%lld MiB, %s behind", is_stuck ? "cannot be written; " : "",
-            (long long)metric_value(metrics, "trail_bytes") >> 20,
-            age_print(lag * 1000).text);
-}
-
-/* Checks that the arbiter can reach the issuers of login tokens and of
- * Kubernetes pod tokens. The metric has one line for each issuer. */
-static void check_issuers(struct doctor *doctor, const char *where,
-                          const char *metrics)
-{
-    while ((metrics = find_metric(metrics, "issuer_unreachable"))) {
-        const char *name;
-        bool is_unreachable;
-
-        if (!hf_begins_with(metrics, ISSUER_LABEL))
-            continue;
-        name = metrics + strlen(ISSUER_LABEL);
-        is_unreachable = strncmp(name + strcspn(name, " "), " 0", 2) != 0;
-        report_check(
-            doctor, is_unreachable ? WARNING : OK, "issuer", where,
-            "its tokens are refused, or will be within an hour; see the log of "
-            "that arbiter",
-            "%.*s%s", (int)strcspn(name, "\""), name,
-            is_unreachable ? " is unreachable" : "");
-    }
+        report_results(doctor, where, &health);
+    hf_health_clear(&health);
 }
 
 static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
                           int64_t answered)
 {
-    const struct hf_http_call *ready = &doctor->calls[PAGES * i + READINESS];
     const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
     const char *where = doctor->http->addresses[i];
-    const char *metrics = call->answer.size ? call->answer.data : "";
-    const char *why = ready->answer.size ? ready->answer.data : "";
-    int64_t now = metric_value(metrics, "time_seconds");
+    const char *metrics = call->answer.data;
     char text[VERSION_SIZE];
-    struct hf_error refusal;
+    struct hf_error error;
 
-    if (!ready->status || !call->status) {
+    if (check_answer(call, &error)) {
         report_check(
             doctor, FAILURE, "arbiter", where,
             "check the network, the certificates, and systemctl status "
             "holdfast-arbiter there",
-            "%s", (ready->status ? call : ready)->error.text);
+            "%s", error.text);
         return;
     }
-    if (*why == '{') {
-        (void)hf_wire_read_problem(ready->status, why, strlen(why), &refusal);
-        why = refusal.text;
-    }
-    report_check(doctor, ready->status == 200 ? OK : FAILURE, "arbiter", where,
-                 "see journalctl -u holdfast-arbiter there", "%.*s",
-                 (int)strcspn(why, "\n"), why);
-    if (call->status != 200) {
-        report_check(doctor, FAILURE, "metrics", where,
-                     "nothing else could be checked",
-                     "/metrics has the status %d", call->status);
-        return;
-    }
+    if (!doctor->has_seen_host)
+        check_own_certificate(doctor, metrics, answered);
+    doctor->has_seen_host = true;
+    report_check(doctor, OK, "arbiter", where, "", "answers");
     (void)metric_version(metrics, "build_info", text);
     report_check(
         doctor, strcmp(text, PACKAGE_VERSION) ? WARNING : OK, "version", where,
         "this host has " PACKAGE_VERSION "; upgrade arbiters first, then hosts",
         "%s", text);
-    check_clock(doctor, where, now, asked, answered);
-    if (metric_value(metrics, "certificate_short_lived") != 1)
-        check_expiry(doctor, where,
-                     metric_value(metrics, "certificate_expires_seconds"),
-                     answered, "restart that arbiter, or give it a new one");
-    if (!doctor->has_seen_host)
-        check_expiry(
-            doctor, "this host",
-            metric_value(metrics, "caller_certificate_expires_seconds"),
-            answered,
-            "run lockctl host renew, and see why holdfast-renew.timer has not");
-    doctor->has_seen_host = true;
-    if (metric_value(metrics, "client_certificates_expiring") > 0)
-        report_check(
-            doctor, WARNING, "hosts", where,
-            "lockctl host ls and the arbiter's log name them",
-            "certificates that expire within 30 days: %lld",
-            (long long)metric_value(metrics, "client_certificates_expiring"));
-    check_issuers(doctor, where, metrics);
-    check_trail(doctor, where, metrics);
-    check_etcd(doctor, where, metrics, now);
+    check_clock(doctor, where, metric_value(metrics, "time_seconds"), asked,
+                answered);
+    report_service(doctor, where, &doctor->calls[PAGES * i + HEALTH]);
 }
 
 /* Returns the metrics of arbiter number `i`, or NULL unless that arbiter is
@@ -358,8 +300,8 @@ static const char *metrics_if_ready(const struct doctor *doctor, size_t i)
 {
     const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
 
-    if (doctor->calls[PAGES * i + READINESS].status != 200 ||
-        call->status != 200 || !call->answer.size ||
+    if (call->status != 200 || !call->answer.size ||
+        metric_value(call->answer.data, "ready") != 1 ||
         !find_metric(call->answer.data, "store_info"))
         return NULL;
     return call->answer.data;
@@ -446,48 +388,6 @@ static void check_missing_issuers(struct doctor *doctor, size_t i)
     }
 }
 
-static void check_members(struct doctor *doctor, const char *cluster)
-{
-    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
-                              .in.epoch_show.skip_leases = true};
-    const struct hf_store_checks *checks = &show.out.epoch.checks;
-    const char *where = *cluster ? cluster : "etcd";
-    struct hf_error error;
-
-    (void)snprintf(show.cluster, sizeof(show.cluster), "%s", cluster);
-    if (lockctl_call(doctor->ctl, &show, &error))
-        report_check(doctor, FAILURE, "members", where,
-                     "see systemctl status holdfast-etcd on each server", "%s",
-                     error.text);
-    else
-        report_check(doctor,
-                     checks->members_agree < checks->members ? FAILURE : OK,
-                     "members", where,
-                     "see systemctl status holdfast-etcd on each server",
-                     "%u of %u answered with the same data",
-                     checks->members_agree, checks->members);
-    hf_request_clear(&show);
-}
-
-static void check_clusters(struct doctor *doctor)
-{
-    struct hf_map_info map = {.revision = 0};
-    const char *names = map.config.clusters;
-    char name[HF_CLUSTER_NAME_SIZE];
-    struct hf_error error;
-
-    if (lockctl_open(doctor->ctl, true, &error) ||
-        lockctl_map(doctor->ctl, "", &map, &error)) {
-        report_check(doctor, FAILURE, "members", "etcd",
-                     "see lockctl cluster status", "%s", error.text);
-        return;
-    }
-    if (!*names)
-        check_members(doctor, "");
-    while (hf_map_next(&names, name, sizeof(name)))
-        check_members(doctor, name);
-}
-
 static void check_all(struct doctor *doctor)
 {
     struct hf_sys *sys = &doctor->ctl->sys;
@@ -502,8 +402,6 @@ static void check_all(struct doctor *doctor)
         check_missing_issuers(doctor, i);
     for (size_t i = 0; i < PAGES * count; i++)
         hf_buf_clear(&doctor->calls[i].answer);
-    if (doctor->etcd_arbiters)
-        check_clusters(doctor);
 }
 
 static void report_cron_mistake(void *doctor, const char *where,

@@ -9,17 +9,19 @@ tests:
   input_series:
   - {series: 'up{job="holdfast",instance="a"}', values: 1x5 0 0 1x12 0x20}
   - {series: 'holdfast_ready{job="holdfast",instance="b"}', values: 1x20 0x20}
-  - {series: 'holdfast_sealed{instance="b"}', values: 0x20 1x20}
-  - {series: 'holdfast_etcd_members_missing{instance="b"}', values: 0x5 1 1 0x12 1x20}
+  - {series: 'holdfast_check{check="members",instance="b"}', values: 0x5 2 2 0x12 2x20}
+  - {series: 'holdfast_check{check="members",instance="c"}', values: 0x5 2 2 0x12 2x20}
+  - {series: 'holdfast_check{check="arbiters",instance="b"}', values: 0x5 1 1 0x12 1x20}
+  - {series: 'holdfast_check{check="arbiters",instance="c"}', values: 0x40}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
   - eval_time: 40m
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
     - {labels: '{alertname="HoldfastUnavailable"}', value: 1}
-    - {labels: '{alertname="HoldfastArbiterDown"}', value: 2}
-    - {labels: '{alertname="HoldfastMemberMissing"}', value: 1}
-    - {labels: '{alertname="HoldfastSealed"}', value: 1}
+    - {labels: '{alertname="HoldfastArbiterDown"}', value: 1}
+    - {labels: '{alertname="HoldfastCheckFailed"}', value: 1}
+    - {labels: '{alertname="HoldfastCheckWarns"}', value: 1}
 - name: a burst is no alert, but a lasting overload is
   interval: 1m
   input_series:
@@ -51,17 +53,10 @@ tests:
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
     - {labels: '{alertname="HoldfastLeaseLost"}', value: 2}
-- name: files and dates
+- name: waivers expire
   interval: 1m
   input_series:
   - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
-  - {series: 'holdfast_reload_failures_total', values: 2x20 3x20}
-  - {series: 'holdfast_certificate_expires_seconds', values: 1211400x40}
-  - {series: 'holdfast_certificate_short_lived', values: 0x40}
-  - {series: 'holdfast_certificate_expires_seconds{instance="spire"}', values: 40+60x25 1540x15}
-  - {series: 'holdfast_certificate_short_lived{instance="spire"}', values: 1x40}
-  - {series: 'holdfast_issuer_unreachable{issuer="oidc"}', values: 0x5 1 0x13 1x20}
-  - {series: 'holdfast_client_certificates_expiring', values: 0x20 1x20}
   - {series: 'holdfast_waiver_expires_seconds{class="soon"}', values: 1211400x40}
   - {series: 'holdfast_waiver_expires_seconds{class="over"}', values: _x21 2400x20}
   promql_expr_test:
@@ -69,10 +64,6 @@ tests:
   - eval_time: 40m
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
-    - {labels: '{alertname="HoldfastReloadFailed"}', value: 1}
-    - {labels: '{alertname="HoldfastCertificateExpires"}', value: 2}
-    - {labels: '{alertname="HoldfastIssuerUnreachable"}', value: 1}
-    - {labels: '{alertname="HoldfastHostCertificatesExpire"}', value: 1}
     - {labels: '{alertname="HoldfastWaiverExpires"}', value: 1}
     - {labels: '{alertname="HoldfastWaiverOverdue"}', value: 1}
 - name: two arbiters see the same waiters, but not the same timeouts
@@ -93,18 +84,16 @@ tests:
     - {labels: '{alertname="HoldfastContention"}', value: 1}
     - {labels: '{alertname="HoldfastWaitsTimeOut"}', value: 1}
     - {labels: '{alertname="HoldfastLockPerRecord"}', value: 1}
-- name: a quota and a limit refuse jobs
+- name: a quota refuses jobs
   interval: 1m
   input_series:
   - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
   - {series: 'holdfast_quota_refused_total{quota="holds"}', values: 4x30 5x10}
-  - {series: 'holdfast_refused_total{reason="limit"}', values: 7x30 8x10}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
   - eval_time: 40m
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
-    - {labels: '{alertname="HoldfastLimitReached"}', value: 1}
     - {labels: '{alertname="HoldfastQuotaReached"}', value: 1}
 - name: a job stops succeeding, and another one has moved to a second cluster
   interval: 1m
@@ -118,18 +107,6 @@ tests:
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
     - {labels: '{alertname="HoldfastJobOverdue"}', value: 1}
-- name: one arbiter cannot write its trail, and one is behind
-  interval: 1m
-  input_series:
-  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
-  - {series: 'holdfast_trail_ok{instance="full"}', values: 1x20 0x20}
-  - {series: 'holdfast_trail_lag_seconds{instance="hung"}', values: 1x20 60+60x20}
-  promql_expr_test:
-  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
-  - eval_time: 40m
-    expr: count by (alertname) (ALERTS{alertstate="firing"})
-    exp_samples:
-    - {labels: '{alertname="HoldfastTrailBehind"}', value: 2}
 - name: one audit trail is slow, and one is dead
   interval: 1m
   input_series:

@@ -183,7 +183,7 @@ job_ends_well() {
     serve
     line=$(token --uses=2)
     joins web1 "$line"
-    for path in / /metrics /healthz /login /v1/openapi.json /v1/locks /v1/hosts /v1/nothing; do
+    for path in / /metrics /health /healthz /login /v1/openapi.json /v1/locks /v1/hosts /v1/nothing; do
         [ "$(stranger $path)" = 401 ]
     done
     [ "$(stranger /v1/locks/t/k -d '{}' -D headers)" = 401 ]

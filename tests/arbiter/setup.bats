@@ -87,16 +87,18 @@ for fd in map(int, os.listdir("/proc/self/fd")):
     export HOLDFAST_CONFIG=$D/web1.yaml
     lockrun --key=a/b -- true
     ends 2 'failure  arbiter      https://localhost:1: ' lockctl doctor
-    [[ $output == *"ok       arbiter      https://localhost:$port: ready"* ]]
+    [[ $output == *"ok       grants       https://localhost:$port: ready"* ]]
     echo 'arbiters: https://a:1' >arbiter.yaml
     ends 78 'is not NAME:PORT' arbiter enroll web2 "${own[@]}" --config=arbiter.yaml --address=a:1
+    echo 'arbiters: s1' >arbiter.yaml
+    ends 78 'of the form NAME:PORT' arbiter --check "${own[@]}" --config=arbiter.yaml
 }
 
 @test "doctor reports a healthy host, an expiring certificate, missing credentials and a missing arbiter" {
     https_start
     arbiter enroll web1 "${own[@]}" --address="localhost:$port"
     export HOLDFAST_CONFIG=$D/web1.yaml
-    ends 0 'ok       certificate  this host: expires in 182' lockctl doctor
+    ends 0 'ok       certificate  this host: it expires in 182' lockctl doctor
     [[ $output == *'0 s ahead of this host'* ]]
     openssl x509 -in web1.pem -x509toreq -copy_extensions copy -key web1.pem |
         openssl x509 -req -copy_extensions copy -CA state/tls/authority.pem -days 10 >short.pem
@@ -108,14 +110,6 @@ assert json.load(sys.stdin)["level"] == "warning"'
     sed -i '$d' web1.pem
     ends 2 'web1.pem must have a certificate, its CA and its key' lockctl doctor
     ends 1 'uses no arbiter' lockctl doctor --store="$D/local.db"
-}
-
-@test "doctor warns if the trail cannot be written" {
-    mkdir state/lock.db.trail
-    https_start lock.db "unix:$socket"
-    within 60 eval 'lockctl doctor --store="unix:$socket" | grep "^warning  trail .*cannot be written"'
-    rmdir state/lock.db.trail
-    within 60 eval 'lockctl doctor --store="unix:$socket" | grep "^ok  *trail "'
 }
 
 @test "doctor reports that the host was revoked" {
