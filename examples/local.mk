@@ -4,6 +4,7 @@
 exampledir = $(docdir)/examples
 nobase_dist_doc_DATA = \
 	examples/README.md \
+	examples/alertmanager.yml \
 	examples/ansible/inventory.yaml \
 	examples/ansible/roles/holdfast/defaults/main.yaml \
 	examples/ansible/roles/holdfast/tasks/host.yaml \
@@ -32,6 +33,7 @@ nobase_dist_doc_DATA = \
 	examples/nginx.conf \
 	examples/pg-nightly.sql \
 	examples/plain.crontab \
+	examples/prometheus.yml \
 	examples/systemd/backup.service.d/lockrun.conf \
 	examples/systemd/report.service \
 	examples/systemd/report.timer \

@@ -81,6 +81,7 @@ include tests/package/local.mk
 include tests/hosts/local.mk
 include tests/upgrade/local.mk
 include tests/recovery/local.mk
+include tests/monitoring/local.mk
 include tests/release/local.mk
 include tests/portable/local.mk
 include tests/pods/local.mk

@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: Apache-2.0
+# Settings with which Alertmanager posts the alerts of prometheus.yml to a webhook.
+route:
+  receiver: operators
+  # Jobs that fail together are reported in one message.
+  group_by: [alertname, check]
+  group_wait: 30s
+  group_interval: 5m
+  repeat_interval: 24h
+
+receivers:
+- name: operators
+  webhook_configs:
+  - url: https://hooks.example.org/holdfast
