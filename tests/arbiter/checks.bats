@@ -29,7 +29,7 @@ as_web1() {
 @test "a healthy arbiter passes every check, and names its server" {
     tls_start --address=s1:7420
     doctor_says ok grants ready
-    lacks doctor '^(warning|failure) .*unix:'
+    lacks doctor '^(warning|failure) .*socket:'
     ask GET /metrics | grep -Fx 'holdfast_check{check="grants"} 0'
     lacks body '^holdfast_check.* [^0]$'
     servers_are 's1 True up'
@@ -59,7 +59,7 @@ as_web1() {
     for n in 1 2 3; do as_web1 /v1/locks/t/n/$n -d '{"ttl_ms":600000}'; done
     doctor_says ok limits
     for n in 4 5; do as_web1 /v1/locks/t/n/$n -d '{"ttl_ms":600000}'; done
-    reported warning limits 'cert:web1 has used 4 of its 5 sessions'
+    reported warning limits 'cert:localhost has used 4 of its 5 sessions'
 }
 
 @test "the arbiter's limit of operations is announced, and reaching it is critical" {

@@ -26,7 +26,11 @@ teardown() {
 }
 
 new_key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
-new_ca() { openssl req -x509 "${new_key[@]}" -subj "/CN=$1" -keyout "$1.key" -out "$1.pem" 2>/dev/null; }
+# The CA is valid for a day, like that of SPIRE.
+new_ca() {
+    openssl req -x509 "${new_key[@]}" -days 1 -subj "/CN=$1" -keyout "$1.key" -out "$1.pem" \
+        2>/dev/null
+}
 
 # svid FOLDER NAME CA: create a new key, and a certificate whose only name is a SPIFFE ID.
 svid() {

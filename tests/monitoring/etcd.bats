@@ -9,6 +9,7 @@ load checks
 @test "L23: etcd's space is announced while jobs still start" {
     etcd_cluster one 1 --quota-backend-bytes=$((8 << 20)) --unsafe-no-fsync
     serve
+    unset HOLDFAST_CLUSTERS
     first_epoch
     doctor_says ok space
     for _ in 1 2 3; do fill; ctl defrag; done
@@ -25,7 +26,7 @@ load checks
     reported warning snapshot 'never saved'
     touch "$D/state/snapshot.stamp"
     doctor_says ok snapshot
-    lacks "$D/doctor" '^(warning|failure) .*unix:'
+    lacks "$D/doctor" '^(warning|failure) .*socket:'
     touch -d '3 hours ago' "$D/state/snapshot.stamp"
     reported warning snapshot 'is 3h.* old'
 }
@@ -53,6 +54,7 @@ load checks
     etcd_cluster one 3 --unsafe-no-fsync
     etcd_urls=${etcd_urls/127.0.0.1/localhost}
     serve --address=127.0.0.1:1
+    unset HOLDFAST_CLUSTERS
     first_epoch
     doctor_says ok members '3 of 3'
     etcd_kill one 0

@@ -76,8 +76,8 @@ was_sent_once() {
 @test "a failed cron job on a host without mail reaches the webhook once, although three arbiters report it" {
     # Cron starts its SHELL like this, and without mail it discards the output.
     cron_line() {
-        on web1 env LOCKRUN_OPTIONS=--key=shop/db/backup lockrun -c 'test -e repaired' \
-            </dev/null &>/dev/null
+        on web1 env SHELL="$(type -P lockrun)" LOCKRUN_OPTIONS=--key=shop/db/backup \
+            lockrun -c 'test -e repaired' </dev/null &>/dev/null
     }
     exits 1 '' cron_line
     within 120 grep -x 'firing HoldfastJobFailed shop/db/backup' received
