@@ -12,7 +12,8 @@ enum {
     SPACE_PERCENT = 60, /* new locks are refused at 80 % */
     /* etcd keeps old revisions for five minutes, so a trail that lags by more
      * than that loses changes. */
-    TRAIL_LATE_S = 120
+    TRAIL_LATE_S = 120,
+    JOB_POLL_FAILURES_MAX = 5
 };
 
 /* Print the time from `start` to `end` in whole seconds, but at least 0. */
@@ -191,6 +192,25 @@ static void check_trail(const struct shard *shard, struct hf_time now,
                   trail->bytes >> 20, print_span(trail->whole_at, now).text);
 }
 
+/* Could a job fail without an alert? */
+static void check_jobs(const struct shard *shard, struct hf_health *health)
+{
+    const char *cluster = shard->config.name;
+
+    if (shard->jobs.failures > JOB_POLL_FAILURES_MAX)
+        hf_health_add(health, "jobs", cluster, HF_CHECK_WARNING,
+                      "lockctl jobs says why",
+                      "the jobs cannot be read, so their alerts are outdated");
+    else if (shard->jobs.problems.has_unrecorded)
+        hf_health_add(
+            health, "jobs", cluster, HF_CHECK_WARNING,
+            "see the arbiter's log, and its option --identity-records",
+            "within the last day a job ran without a record, so its failure "
+            "would go unnoticed");
+    else
+        hf_health_add(health, "jobs", cluster, HF_CHECK_OK, "", "all recorded");
+}
+
 static void check_limits(const struct arbiter_node *node,
                          struct hf_health *health)
 {
@@ -244,6 +264,7 @@ enum hf_err checks_run(const struct arbiter_node *node,
             check_etcd_certificates(shard, health);
         }
         check_trail(shard, node->context.now, health);
+        check_jobs(shard, health);
     }
     if (has_majorities)
         check_load(node, health);

@@ -35,6 +35,9 @@ bool job_poll_handle_answer(struct job_poll *poll,
         free(poll->problems.items);
         poll->problems = request->out.jobs;
         poll->request.out.jobs.items = NULL;
+        poll->failures = 0;
+    } else {
+        poll->failures++;
     }
     hf_request_clear(&poll->request);
     poll->is_submitted = false;

@@ -19,6 +19,7 @@ struct job_poll {
     /* The last answer; its now_ms is 0 until there is one. It stays while the
      * store cannot be read, so that an outage ends no alert. */
     struct hf_jobs_out problems;
+    unsigned int failures; /* how many polls have failed since that answer */
     struct hf_request request;
     bool is_submitted;
     struct hf_time next_at;

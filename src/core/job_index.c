@@ -296,8 +296,9 @@ static bool take_page(struct hf_op *op)
             return false;
     }
     for (size_t i = 0; i < holds->record_count; i++) {
-        if (!change_hold(op->core,
-                         &(struct hf_change){.record = holds->records[i]}))
+        const struct hf_change put = {.record = holds->records[i]};
+
+        if (!change_hold(op->core, &put))
             return false;
     }
     if (taken < jobs->record_count || jobs->count > jobs->record_count) {
