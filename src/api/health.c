@@ -35,12 +35,15 @@ const struct hf_field hf_health_fields[] = {
                      server_fields),
     HF_FIELD_IGNORE_OTHERS};
 
-/* Append `clause` to the string `to`, after a semicolon if neither is empty. */
+/* Append `clause` to the string `to`, after a semicolon unless `to` is empty. A
+ * text that is cut ends with "...". */
 static void add_clause(char *to, size_t size, const char *clause)
 {
-    if (*to && *clause)
-        strncat(to, "; ", size - strlen(to) - 1);
-    strncat(to, clause, size - strlen(to) - 1);
+    size_t used = strlen(to);
+
+    if (snprintf(to + used, size - used, "%s%s", used ? "; " : "", clause) >=
+        (int)(size - used))
+        memcpy(to + size - sizeof("..."), "...", sizeof("..."));
 }
 
 /* Find or create the entry of a check. Returns NULL if out of memory. */
@@ -85,8 +88,8 @@ void hf_health_add(struct hf_health *health, const char *name,
     (void)vsnprintf(found, sizeof(found), format, args);
     va_end(args);
     add_clause(check->found, sizeof(check->found), found);
-    memcpy(check->text, check->found, sizeof(check->found));
-    add_clause(check->text, sizeof(check->text), check->remedy);
+    snprintf(check->text, sizeof(check->text), "%s%s%s", check->found,
+             check->remedy[0] ? "; " : "", check->remedy);
 }
 
 void hf_health_add_expiry(struct hf_health *health, const char *name,

@@ -90,8 +90,8 @@ for fd in map(int, os.listdir("/proc/self/fd")):
     [[ $output == *"ok       grants       https://localhost:$port: ready"* ]]
     echo 'arbiters: https://a:1' >arbiter.yaml
     ends 78 'is not NAME:PORT' arbiter enroll web2 "${own[@]}" --config=arbiter.yaml --address=a:1
-    echo 'arbiters: s1' >arbiter.yaml
-    ends 78 'of the form NAME:PORT' arbiter --check "${own[@]}" --config=arbiter.yaml
+    echo "arbiters: $(seq -s, -f s%g:7420 33)" >arbiter.yaml
+    ends 78 'at most 32 addresses' arbiter --check "${own[@]}" --config=arbiter.yaml
 }
 
 @test "doctor reports a healthy host, an expiring certificate, missing credentials and a missing arbiter" {
