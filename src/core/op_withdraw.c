@@ -54,18 +54,21 @@ static void put_record(struct hf_op *op)
 }
 
 /*
- * If the run has a period, record that it was not started, which gives that
- * period back. As in a release, the condition on the hold protects what the
- * record says about periods. Without memory, the period stays used.
+ * Record that the run is over, so that it does not count as lost. If it has a
+ * period, record that it was not started, which gives that period back. As in a
+ * release, the condition on the hold protects what the record says about
+ * periods. Without memory, the period stays used.
  */
-static void give_period_back(struct hf_op *op, const struct hf_holder *who,
-                             uint64_t revision)
+static void end_unused_run(struct hf_op *op, const struct hf_holder *who,
+                           uint64_t revision)
 {
     struct hf_hold_info run = {.who = *who,
-                               .result.ending = HF_ENDING_NOT_STARTED};
+                               .result.ending = who->run.period_ms
+                                                    ? HF_ENDING_NOT_STARTED
+                                                    : HF_ENDING_UNKNOWN};
     struct hf_job job;
 
-    if (!who->run.period_ms || !op->job.stored)
+    if (!hf_job_records_grant(who) || !op->job.stored)
         return;
     (void)hf_token_make(who->epoch, revision, &run.token);
     hf_job_get(op, &job);
@@ -93,7 +96,7 @@ static void release_stray_hold(struct hf_op *op)
     op->txn.branch.disturbs = found.lease;
     hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
-    give_period_back(op, &who, found.changed);
+    end_unused_run(op, &who, found.changed);
     op->state = RELEASE;
     hf_op_send(op, &op->txn.send);
 }

@@ -47,6 +47,15 @@ dies() { starts "$@" && answers 204 DELETE "/v1/sessions/$(member session <"$D/b
     [ "$(listed states=lost)" = t/n/job ]
 }
 
+@test "a grant that its client withdraws is no lost run" {
+    arbiter_start
+    lockrun --key t/n/k -- true
+    grant="\"grant\":\"$(printf %032d 7)\""
+    answers 201 POST /v1/locks/t/n/k "{$grant,\"started_ms\":${EPOCHSECONDS}000}"
+    answers 204 PUT /v1/withdrawn/t/n/k "{$grant}"
+    [ "$(listed states=ok)" = t/n/k ]
+}
+
 @test "the arbiter searches, filters and counts" {
     arbiter_start
     dies shop/db/Backup db1
