@@ -139,7 +139,7 @@ half_gone() {
     within 30 eval 'ask GET /metrics | grep -x "holdfast_trail_ok 0"'
     HAS_ERRORS=1 browse
     shows '>The service needs attention</h1>'
-    shows 'trail'
+    shows 'the history cannot be written'
 }
 
 # Puts the proxy tests/arbiter/meddle between the browser and the arbiter.

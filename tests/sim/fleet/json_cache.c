@@ -2,7 +2,7 @@
 /*
  * Remembers parsed JSON, to save time: each arbiter of a fleet parses the same
  * records, and most of them several times. The linker redirects the one call of
- * json_load_callback, in base/field_decode.c, to this file (see local.mk). That
+ * hf_json_parse, in base/field_decode.c, to this file (see local.mk). That
  * caller only reads the result, so results can be shared.
  */
 #include <jansson.h>
@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/field.h"
 #include "base/fnv.h"
+#include "base/json_parse.h"
 
 enum { ENTRIES = 1021 };
 
@@ -19,26 +20,24 @@ static struct entry {
     json_t *parsed;
 } entries[ENTRIES];
 
-json_t *__wrap_json_load_callback(json_load_callback_t read_part, void *input,
-                                  size_t flags, json_error_t *error);
+__typeof__(hf_json_parse) __real_hf_json_parse, __wrap_hf_json_parse;
 
-json_t *__wrap_json_load_callback(json_load_callback_t read_part, void *input,
-                                  size_t flags, json_error_t *error)
+enum hf_err __wrap_hf_json_parse(const char *text, size_t size,
+                                 unsigned int depth_max, json_t **root,
+                                 struct hf_error *error)
 {
-    static char text[HF_FIELD_BYTES_MAX];
-    size_t size = 0, more;
-    struct entry *entry;
+    struct entry *entry = &entries[hf_fnv(HF_FNV_START, text, size) % ENTRIES];
+    enum hf_err err = HF_ERR_OK;
 
-    while ((more = read_part(text + size, sizeof(text) - size, input)))
-        size += more;
-    entry = &entries[hf_fnv(HF_FNV_START, text, size) % ENTRIES];
     if (!entry->parsed || entry->text.size != size ||
         memcmp(entry->text.data, text, size) != 0) {
         hf_buf_clear(&entry->text);
-        hf_buf_init(&entry->text, 2 * sizeof(text));
+        hf_buf_init(&entry->text, 2 * HF_FIELD_BYTES_MAX);
         hf_assert(!hf_buf_add(&entry->text, text, size));
         json_decref(entry->parsed);
-        entry->parsed = json_loadb(text, size, flags, error);
+        err =
+            __real_hf_json_parse(text, size, depth_max, &entry->parsed, error);
     }
-    return json_incref(entry->parsed);
+    *root = json_incref(entry->parsed);
+    return err;
 }
