@@ -202,6 +202,7 @@ static void follow_choice(struct fsm *fsm)
         request_key(fsm, &want);
         break;
     case SLOTS_REQUEST_SLOT:
+        want.run = fsm->job_run;
         request_key(fsm, &want);
         break;
     }
