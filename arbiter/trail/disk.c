@@ -131,7 +131,7 @@ static enum hf_err write_batch(struct trail_writer *writer, bool *must_pause,
     if (save_clock(writer, error) || trim_file(writer, error))
         return error->code;
     for (size_t i = 0; i < follow->count; i++)
-        made->health.gaps += strcmp(follow->rows[i].change, "missed") == 0;
+        made->health.gaps += follow->rows[i].kind == HF_ROW_MISSED;
     if (is_done) {
         made->epoch = follow->whole.store.epoch;
         made->revision = follow->whole.store.store_revision;

@@ -52,8 +52,8 @@ static enum hf_err record_gap(struct copy *copy,
     const struct hf_audit_row *next = copy->rows;
     struct hf_sink_query query = {.lineage = last->lineage};
     struct hf_audit_row gap = {.at = *last,
-                               .change = "missed",
-                               .cause = "deleted",
+                               .kind = HF_ROW_MISSED,
+                               .cause = HF_WHY_DELETED,
                                .time_ms = next->time_ms,
                                .seen_ms = next->seen_ms};
     struct hf_audit_row oldest;

@@ -80,7 +80,7 @@ static void span_json(const struct hf_audit_span *span, struct hf_json *json)
         return;
     hf_json_bool(json, "or_earlier", span->is_bound);
     time_json(json, "surely_until", span->sure_ms);
-    hf_json_text(json, "end", span->end);
+    hf_json_text(json, "end", hf_why_names[span->end]);
     hf_json_text(json, "key", span->key);
     if (span->token)
         hf_json_decimal(json, "token", span->token);

@@ -172,7 +172,7 @@ static void record_caught_up(struct tail *tail, struct progress *progress,
 {
     struct hf_follow *batch = &tail->follow;
     struct hf_audit_row row = {.at = progress->last,
-                               .change = "checkpoint",
+                               .kind = HF_ROW_CHECKPOINT,
                                .time_ms = whole_ms,
                                .seen_ms = whole_ms};
 
@@ -219,11 +219,11 @@ static enum page_end take_page(struct hf_follow *batch,
          * changes are missing, unless we know that nothing happened between
          * those rows and this one.
          */
-        if (progress->last.epoch && strcmp(row->change, "watching") == 0) {
+        if (progress->last.epoch && row->kind == HF_ROW_WATCHING) {
             if (is_covered(progress, &row->at))
                 continue;
-            snprintf(row->change, sizeof(row->change), "missed");
-            snprintf(row->cause, sizeof(row->cause), "deleted");
+            row->kind = HF_ROW_MISSED;
+            row->cause = HF_WHY_DELETED;
         }
         progress->last = row->at;
         batch->count++;
@@ -341,7 +341,7 @@ static void count_rows(struct progress *progress, const struct hf_follow *batch)
     progress->rows += batch->count;
     for (const struct hf_audit_row *row = batch->rows;
          row < batch->rows + batch->count; row++) {
-        if (strcmp(row->change, "missed") != 0)
+        if (row->kind != HF_ROW_MISSED)
             continue;
         progress->gaps++;
         fprintf(stderr,
@@ -349,7 +349,7 @@ static void count_rows(struct progress *progress, const struct hf_follow *batch)
                 " of epoch %" PRIu32 "%s%s (%s)\n",
                 row->at.revision, row->at.epoch,
                 progress->cluster[0] ? " in cluster " : "", progress->cluster,
-                row->cause);
+                hf_why_names[row->cause]);
     }
 }
 

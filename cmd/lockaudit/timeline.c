@@ -78,9 +78,9 @@ struct phrase timeline_label(const struct timeline *timeline, size_t lane)
 
 bool timeline_is_lost(const struct hf_audit_span *span)
 {
-    return span->token && span->end[0] &&
-           (span->force.approved_by[0] || strcmp(span->end, "expired") == 0 ||
-            strcmp(span->end, "epoch") == 0);
+    return span->token && span->end &&
+           (span->force.approved_by[0] || span->end == HF_WHY_EXPIRED ||
+            span->end == HF_WHY_EPOCH);
 }
 
 static bool fits_after(const struct hf_audit_span *last,

@@ -43,7 +43,7 @@ static void add_span(const struct question *question,
     if (span->token || span->kind == HF_SPAN_WAIT)
         (void)hf_buf_printf(out, "  since  %s\n",
                             hf_local_time_print(span->since_ms).text);
-    if (span->end[0])
+    if (span->end)
         (void)hf_buf_printf(out, "  until  %s%s (%s)\n",
                             hf_local_time_print(span->until_ms).text,
                             span->is_bound ? " or earlier" : "",

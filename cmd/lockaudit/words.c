@@ -22,7 +22,7 @@ struct phrase words_of_holder(const struct hf_audit_span *span)
 {
     const struct hf_holder *who = &span->who;
 
-    if (strcmp(span->end, "damaged") == 0)
+    if (span->end == HF_WHY_DAMAGED)
         return words_of("somebody whose row in the history is damaged");
     if (span->kind == HF_SPAN_HOLD && !span->token)
         return words_of("somebody whose grant is not in the history");
@@ -31,57 +31,61 @@ struct phrase words_of_holder(const struct hf_audit_span *span)
                     hf_holder_where(who));
 }
 
+static const char *describe_end(enum hf_why end)
+{
+    static const struct {
+        enum hf_why end;
+        const char *text;
+    } sentences[] = {
+        {HF_WHY_NONE, "has not ended"},
+        {HF_WHY_HANDED_ON, "handed on"},
+        {HF_WHY_EXPIRED, "died or lost its lease"},
+        {HF_WHY_TAKEN_BACK, "taken back, because its client had gone"},
+        {HF_WHY_EPOCH, "ended by a new epoch"},
+        {HF_WHY_UNKNOWN, "its end is not in the history"},
+    };
+
+    for (size_t i = 0; i < sizeof(sentences) / sizeof(*sentences); i++) {
+        if (sentences[i].end == end)
+            return sentences[i].text;
+    }
+    return hf_why_names[end];
+}
+
 struct phrase words_of_end(const struct hf_audit_span *span)
 {
-    static const char *const sentences[][2] = {
-        {"", "has not ended"},
-        {"handed-on", "handed on"},
-        {"expired", "died or lost its lease"},
-        {"taken-back", "taken back, because its client had gone"},
-        {"epoch", "ended by a new epoch"},
-        {"unknown", "its end is not in the history"},
-    };
-    const char *end = span->end;
+    const char *end = describe_end(span->end);
 
     if (span->force.approved_by[0])
         return words_of("forced by %s and %s: %s", span->force.asked_by,
                         span->force.approved_by, span->force.reason);
-    if (span->kind == HF_SPAN_WAIT && strcmp(end, "released") == 0)
+    if (span->kind == HF_SPAN_WAIT && span->end == HF_WHY_RELEASED)
         return words_of("gave up");
-    for (size_t i = 0; i < sizeof(sentences) / sizeof(*sentences); i++) {
-        if (strcmp(span->end, sentences[i][0]) == 0)
-            end = sentences[i][1];
-    }
     if (span->result.ending)
         return words_of("%s, exit %" PRIu32, end, span->result.status);
     return words_of("%s", end);
 }
 
-/* Describe the reason of a gap; audit/spans.h lists the reasons. */
-static const char *describe_reason(const char *reason)
-{
-    if (strcmp(reason, "clock") == 0)
-        return "a clock has jumped";
-    if (strcmp(reason, "begin") == 0)
-        return "a hold began";
-    if (strcmp(reason, "late") == 0)
-        return "the arbiter could not check the times of the changes";
-    return "an older hold would not show";
-}
-
 struct phrase words_of_gap(const struct hf_audit_span *gap)
 {
+    static const char *const reasons[] = {
+        [HF_GAP_MISSING] = NULL,
+        [HF_GAP_CLOCK] = "a clock has jumped",
+        [HF_GAP_UNSEEN] = "an older hold would not show",
+        [HF_GAP_BEGIN] = "a hold began",
+        [HF_GAP_LATE] = "the arbiter could not check the times of the changes",
+    };
+    const char *reason = reasons[gap->gap];
     /* Times are printed in whole seconds. Round the end up, so that the printed
      * period contains the whole gap. */
     struct hf_local_time_text since = hf_local_time_print(gap->since_ms);
     struct hf_local_time_text until =
         hf_local_time_print(hf_sum_ns(gap->until_ms, 999));
 
-    if (gap->end[0] && !gap->since_ms)
-        return words_of("%s before %s", describe_reason(gap->end), until.text);
-    if (gap->end[0])
-        return words_of("%s between %s and %s", describe_reason(gap->end),
-                        since.text, until.text);
+    if (reason && !gap->since_ms)
+        return words_of("%s before %s", reason, until.text);
+    if (reason)
+        return words_of("%s between %s and %s", reason, since.text, until.text);
     if (!gap->since_ms && gap->until_ms == INT64_MAX)
         return words_of("the history is empty");
     if (!gap->since_ms)

@@ -9,12 +9,79 @@
  */
 #include "api/row.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "base/utc.h"
+
+const char *const hf_row_kind_names[] = {
+    [HF_ROW_QUEUED] = "queued",
+    [HF_ROW_LEFT] = "left",
+    [HF_ROW_WAIT_ENDED] = "wait-ended",
+    [HF_ROW_GRANTED] = "granted",
+    [HF_ROW_HANDED_OVER] = "handed-over",
+    [HF_ROW_RELEASED] = "released",
+    [HF_ROW_ENDED] = "ended",
+    [HF_ROW_OUTDATED] = "outdated",
+    [HF_ROW_FORCE_ASKED] = "force-asked",
+    [HF_ROW_REVOKED] = "revoked",
+    [HF_ROW_FORCED] = "forced",
+    [HF_ROW_NOT_STARTED] = "not-started",
+    [HF_ROW_FROZEN] = "frozen",
+    [HF_ROW_THAWED] = "thawed",
+    [HF_ROW_POLICY] = "policy",
+    [HF_ROW_FORGOTTEN] = "forgotten",
+    [HF_ROW_EXPECTED] = "expected",
+    [HF_ROW_KEPT] = "kept",
+    [HF_ROW_FREED] = "freed",
+    [HF_ROW_WATCHING] = "watching",
+    [HF_ROW_MISSED] = "missed",
+    [HF_ROW_EPOCH] = "epoch",
+    [HF_ROW_CHECKPOINT] = "checkpoint",
+    [HF_ROW_CLOCK] = "clock",
+    NULL,
+};
+
+const char *const hf_why_names[] = {
+    [HF_WHY_NONE] = "",
+    [HF_WHY_RELEASED] = "released",
+    [HF_WHY_EXPIRED] = "expired",
+    [HF_WHY_HANDED_ON] = "handed-on",
+    [HF_WHY_FORCED] = "forced",
+    [HF_WHY_EPOCH] = "epoch",
+    [HF_WHY_TAKEN_BACK] = "taken-back",
+    [HF_WHY_NOT_STARTED] = "not-started",
+    [HF_WHY_UNKNOWN] = "unknown",
+    [HF_WHY_GRANTED] = "granted",
+    [HF_WHY_COMPACTED] = "compacted",
+    [HF_WHY_SKIPPED] = "skipped",
+    [HF_WHY_RESTORED] = "restored",
+    [HF_WHY_DELETED] = "deleted",
+    [HF_WHY_CROWDED_OUT] = "crowded-out",
+    [HF_WHY_DAMAGED] = "damaged",
+    NULL,
+};
+
+static const enum hf_row_kind kind_of_event[] = {
+    [HF_EVENT_QUEUED] = HF_ROW_QUEUED,
+    [HF_EVENT_LEFT] = HF_ROW_LEFT,
+    [HF_EVENT_WAIT_ENDED] = HF_ROW_WAIT_ENDED,
+    [HF_EVENT_GRANTED] = HF_ROW_GRANTED,
+    [HF_EVENT_HANDED_OVER] = HF_ROW_HANDED_OVER,
+    [HF_EVENT_RELEASED] = HF_ROW_RELEASED,
+    [HF_EVENT_ENDED] = HF_ROW_ENDED,
+    [HF_EVENT_OUTDATED] = HF_ROW_OUTDATED,
+    [HF_EVENT_FORCE_ASKED] = HF_ROW_FORCE_ASKED,
+    [HF_EVENT_REVOKED] = HF_ROW_REVOKED,
+    [HF_EVENT_FORCED] = HF_ROW_FORCED,
+    [HF_EVENT_NOT_STARTED] = HF_ROW_NOT_STARTED,
+    [HF_EVENT_FROZEN] = HF_ROW_FROZEN,
+    [HF_EVENT_THAWED] = HF_ROW_THAWED,
+    [HF_EVENT_POLICY] = HF_ROW_POLICY,
+    [HF_EVENT_FORGOTTEN] = HF_ROW_FORGOTTEN,
+    [HF_EVENT_EXPECTED] = HF_ROW_EXPECTED,
+};
 
 #define ROW(name, member, kind, need)                                          \
     HF_FIELD_AS(name, struct hf_audit_row, member, kind, need)
@@ -22,11 +89,14 @@
 /*
  * Enums and hex ids are marked ALWAYS, so they are written even if they are
  * zero. Their zero value has a text form, such as "exclusive". If such a member
- * were left out, its database column would get "" instead of that text.
+ * were left out, its database column would get "" instead of that text. The
+ * exception is `cause`, whose zero value is "".
  */
 const struct hf_field hf_audit_row_fields[] = {
-    ROW("change", change, TEXT, ALWAYS),
-    ROW("cause", cause, TEXT, OPTIONAL),
+    HF_FIELD_NAMES_AS("change", struct hf_audit_row, kind, ALWAYS,
+                      hf_row_kind_names),
+    HF_FIELD_NAMES_AS("cause", struct hf_audit_row, cause, OPTIONAL,
+                      hf_why_names),
     ROW("key", key, TEXT, OPTIONAL),
     ROW("token", token, DECIMAL, OPTIONAL),
     ROW("at_epoch", at.epoch, U32, ALWAYS),
@@ -85,23 +155,23 @@ int64_t hf_audit_time_ms(int64_t offset_ms, struct hf_time now,
     return offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS ? due_ms : ms;
 }
 
-static const char *cause_of(const struct hf_event *event)
+static enum hf_why cause_of(const struct hf_event *event)
 {
     switch (event->kind) {
     case HF_EVENT_RELEASED:
     case HF_EVENT_LEFT:
-        return event->is_handed_on ? "handed-on" : "released";
+        return event->is_handed_on ? HF_WHY_HANDED_ON : HF_WHY_RELEASED;
     case HF_EVENT_ENDED:
-        return event->is_taken_back ? "taken-back" : "expired";
+        return event->is_taken_back ? HF_WHY_TAKEN_BACK : HF_WHY_EXPIRED;
     case HF_EVENT_WAIT_ENDED:
-        return "expired";
+        return HF_WHY_EXPIRED;
     case HF_EVENT_HANDED_OVER:
-        return "handed-on";
+        return HF_WHY_HANDED_ON;
     case HF_EVENT_FORCED:
     case HF_EVENT_REVOKED:
-        return "forced";
+        return HF_WHY_FORCED;
     case HF_EVENT_OUTDATED:
-        return "epoch";
+        return HF_WHY_EPOCH;
     case HF_EVENT_QUEUED:
     case HF_EVENT_GRANTED:
     case HF_EVENT_FORCE_ASKED:
@@ -113,7 +183,7 @@ static const char *cause_of(const struct hf_event *event)
     case HF_EVENT_EXPECTED:
         break;
     }
-    return "";
+    return HF_WHY_NONE;
 }
 
 /*
@@ -140,6 +210,8 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
     int64_t time_ms = time_of(event);
 
     *row = (struct hf_audit_row){.at.revision = event->revision,
+                                 .kind = kind_of_event[event->kind],
+                                 .cause = cause_of(event),
                                  .time_ms = time_ms ? time_ms : seen_ms,
                                  /* If a known time_ms happens to equal seen_ms,
                                   * add 1 ms to seen_ms. Equal values would mean
@@ -153,9 +225,6 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
     row->who.pid_namespace = 0;
     row->who.since_steady_ms = 0;
     memset(&row->who.run, 0, sizeof(row->who.run));
-    snprintf(row->change, sizeof(row->change), "%s",
-             hf_event_names[event->kind]);
-    snprintf(row->cause, sizeof(row->cause), "%s", cause_of(event));
     memcpy(row->key, event->info.key, sizeof(row->key));
 }
 
@@ -178,23 +247,26 @@ void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row)
         row->who.since_wall_ms = row->time_ms;
 }
 
+bool hf_audit_row_is_gap(const struct hf_audit_row *row)
+{
+    return row->kind == HF_ROW_WATCHING || row->kind == HF_ROW_MISSED;
+}
+
 bool hf_audit_row_begins(const struct hf_audit_row *row)
 {
-    return strcmp(row->change, "granted") == 0 ||
-           strcmp(row->change, "handed-over") == 0 ||
-           strcmp(row->change, "queued") == 0;
+    return row->kind == HF_ROW_GRANTED || row->kind == HF_ROW_HANDED_OVER ||
+           row->kind == HF_ROW_QUEUED;
 }
 
 bool hf_audit_row_is_late(const struct hf_audit_row *row)
 {
-    return row->time_ms == row->seen_ms || strcmp(row->cause, "expired") == 0;
+    return row->time_ms == row->seen_ms || row->cause == HF_WHY_EXPIRED;
 }
 
 /* Does the row report a change of the store, and not a fact about the trail? */
 static bool is_change_of_store(const struct hf_audit_row *row)
 {
-    return row->key[0] || row->who.identity[0] ||
-           strcmp(row->change, "epoch") == 0;
+    return row->key[0] || row->who.identity[0] || row->kind == HF_ROW_EPOCH;
 }
 
 bool hf_audit_row_is_unconfirmed(const struct hf_audit_row *row)
@@ -224,10 +296,9 @@ void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms)
     int64_t earliest_ms = hf_sum_ns(hf_audit_row_reached_ms(row), -error_ms);
     int64_t latest_ms = hf_sum_ns(hf_audit_row_latest_ms(row), error_ms);
 
-    if (strcmp(row->change, "checkpoint") == 0) {
+    if (row->kind == HF_ROW_CHECKPOINT) {
         row->time_ms = MAX(earliest_ms, 1);
-    } else if (strcmp(row->change, "missed") == 0 ||
-               strcmp(row->change, "watching") == 0) {
+    } else if (hf_audit_row_is_gap(row)) {
         row->time_ms = row->seen_ms = latest_ms;
         if (row->earliest_ms)
             row->earliest_ms = MAX(hf_sum_ns(row->earliest_ms, -error_ms), 1);

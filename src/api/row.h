@@ -40,6 +40,73 @@ enum { HF_AUDIT_UNBOUNDED_MS = 1 };
  */
 enum { HF_AUDIT_INDEX_BEHIND = 1000000000 };
 
+/* What a row reports. Only the names are stored and sent, not the numbers. */
+enum hf_row_kind {
+    /* The changes of the store, as in enum hf_event_kind. */
+    HF_ROW_QUEUED,
+    HF_ROW_LEFT,
+    HF_ROW_WAIT_ENDED,
+    HF_ROW_GRANTED,
+    HF_ROW_HANDED_OVER,
+    HF_ROW_RELEASED,
+    HF_ROW_ENDED,
+    HF_ROW_OUTDATED,
+    HF_ROW_FORCE_ASKED,
+    HF_ROW_REVOKED,
+    HF_ROW_FORCED,
+    HF_ROW_NOT_STARTED,
+    HF_ROW_FROZEN,
+    HF_ROW_THAWED,
+    HF_ROW_POLICY,
+    HF_ROW_FORGOTTEN,
+    HF_ROW_EXPECTED,
+    /* Only version 0.9.0 wrote these two, but its trails are still read. */
+    HF_ROW_KEPT,
+    HF_ROW_FREED,
+
+    /* Facts about the trail, which have no key. */
+    HF_ROW_WATCHING,   /* The trail begins. */
+    HF_ROW_MISSED,     /* Changes before this row are lost. */
+    HF_ROW_EPOCH,      /* A new epoch has ended all earlier holds. */
+    HF_ROW_CHECKPOINT, /* Nothing has happened since the previous row. */
+    /* The wall clock has jumped between earliest_ms and time_ms. */
+    HF_ROW_CLOCK,
+
+    /* A query makes the remaining kinds from the list of current holds. They
+     * have no names, and cannot be stored or sent. */
+    HF_ROW_HELD,   /* The hold exists now. */
+    HF_ROW_DEAD,   /* The hold is listed, but its holder has died. */
+    HF_ROW_PRESENT /* Every current hold has been reported. */
+};
+extern const char *const hf_row_kind_names[]; /* "queued", ..., "clock", NULL */
+
+/* Why a hold or a wait has ended, or why changes are lost. */
+enum hf_why {
+    HF_WHY_NONE,
+
+    /* Ends that the store reports. */
+    HF_WHY_RELEASED,
+    HF_WHY_EXPIRED,
+    HF_WHY_HANDED_ON,
+    HF_WHY_FORCED,
+    HF_WHY_EPOCH,
+    HF_WHY_TAKEN_BACK,
+
+    /* Ends that only runs (api/run.h) and spans (audit/spans.h) have. */
+    HF_WHY_NOT_STARTED,
+    HF_WHY_UNKNOWN, /* The end lies in a gap. */
+    HF_WHY_GRANTED, /* The span of a wait has ended with the grant. */
+
+    /* The causes of HF_ROW_MISSED; see lockaudit(1), "Rows". */
+    HF_WHY_COMPACTED,
+    HF_WHY_SKIPPED,
+    HF_WHY_RESTORED,
+    HF_WHY_DELETED,
+    HF_WHY_CROWDED_OUT,
+    HF_WHY_DAMAGED /* This also ends a run whose row cannot be read. */
+};
+extern const char *const hf_why_names[]; /* "", "released", ..., NULL */
+
 /*
  * A row of the trail. Members that do not apply to its kind of change are zero
  * or empty.
@@ -47,18 +114,8 @@ enum { HF_AUDIT_INDEX_BEHIND = 1000000000 };
 struct hf_audit_row {
     struct hf_audit_position at;
     char cluster[HF_CLUSTER_NAME_SIZE];
-    /* One of hf_event_names, or one of these facts about the trail, which have
-     * no key:
-     * - "watching": the trail begins.
-     * - "missed": changes before this row are lost.
-     * - "epoch": a new epoch has ended all earlier holds of this store.
-     * - "checkpoint": nothing has happened since the previous row.
-     * - "clock": the wall clock has jumped between earliest_ms and time_ms. */
-    char change[32];
-    /* Why a hold or a wait ended: "released", "expired", "handed-on", "forced",
-     * "epoch" or "taken-back". For "missed", why changes are lost: "compacted",
-     * "skipped", "restored", "deleted", "crowded-out" or "damaged". */
-    char cause[16];
+    enum hf_row_kind kind;
+    enum hf_why cause;
     char key[HF_KEY_SIZE];
     /* When the change happened, and when it was read from the store, in ms
      * since 1970. If the time of the change is not known, time_ms equals
@@ -121,6 +178,9 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
  */
 void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row);
 
+/* Return whether the changes just before this row are not in the trail. */
+bool hf_audit_row_is_gap(const struct hf_audit_row *row);
+
 /* Return whether the row begins a hold or a wait. */
 bool hf_audit_row_begins(const struct hf_audit_row *row);
 
@@ -166,8 +226,8 @@ enum hf_err hf_audit_row_write(const struct hf_audit_row *row,
                                struct hf_buf *to);
 
 /*
- * Parse one line of JSON into `row`. Unknown members are ignored. Errors:
- * USAGE, NOMEM.
+ * Parse one line of JSON into `row`. Unknown members are ignored, but an
+ * unknown kind or cause is an error. Errors: USAGE, NOMEM.
  */
 enum hf_err hf_audit_row_read(const char *line, size_t size,
                               struct hf_audit_row *row, struct hf_error *error);

@@ -3,7 +3,6 @@
  * of a run, and the values that are derived from a run; see api/run.h. */
 #include "api/run.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -40,7 +39,7 @@ const struct hf_field hf_run_fields[] = {
     COLUMN("since_ms", who.since_wall_ms, I64),
     COLUMN("until_ms", until_ms, I64),
     COLUMN("surely_until_ms", sure_ms, I64),
-    COLUMN("ended_by", ended_by, TEXT),
+    HF_FIELD_NAMES(struct hf_run, ended_by, OPTIONAL, hf_why_names),
     NAMES("outcome", result.ending, hf_ending_names),
     COLUMN("status", result.status, U32),
     COLUMN("ran_ms", result.ran_ms, I64),
@@ -63,15 +62,10 @@ const struct hf_field hf_run_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-static bool is_ended_by(const struct hf_run *run, const char *cause)
-{
-    return strcmp(run->ended_by, cause) == 0;
-}
-
 bool hf_run_is_anonymous(const struct hf_run *run)
 {
-    return !run->token &&
-           (is_ended_by(run, "handed-on") || is_ended_by(run, "damaged"));
+    return !run->token && (run->ended_by == HF_WHY_HANDED_ON ||
+                           run->ended_by == HF_WHY_DAMAGED);
 }
 
 /*
@@ -81,20 +75,21 @@ bool hf_run_is_anonymous(const struct hf_run *run)
  */
 static enum hf_run_state state_of(const struct hf_run *run)
 {
-    if (!run->ended_by[0])
+    if (!run->ended_by)
         return run->token ? HF_RUN_RUNNING : HF_RUN_WAITING;
-    if (is_ended_by(run, "not-started"))
+    if (run->ended_by == HF_WHY_NOT_STARTED)
         return HF_RUN_FAILED;
     if (hf_run_is_anonymous(run))
         return HF_RUN_UNKNOWN;
     if (!run->token)
         return HF_RUN_GAVE_UP;
-    if (is_ended_by(run, "taken-back"))
+    if (run->ended_by == HF_WHY_TAKEN_BACK)
         return HF_RUN_TAKEN_BACK;
-    if (is_ended_by(run, "unknown"))
+    if (run->ended_by == HF_WHY_UNKNOWN)
         return HF_RUN_UNKNOWN;
     if (run->force.approved_by[0] || hf_result_has_failed(&run->result) ||
-        !(is_ended_by(run, "released") || is_ended_by(run, "handed-on")))
+        !(run->ended_by == HF_WHY_RELEASED ||
+          run->ended_by == HF_WHY_HANDED_ON))
         return HF_RUN_FAILED;
     return run->result.ending ? HF_RUN_SUCCEEDED : HF_RUN_UNKNOWN;
 }
@@ -131,25 +126,25 @@ struct hf_audit_position hf_run_position(const struct hf_run *run,
     return at;
 }
 
-static enum hf_event_kind ending_change(const struct hf_run *run)
+static enum hf_row_kind ending_change(const struct hf_run *run)
 {
-    if (is_ended_by(run, "not-started"))
-        return HF_EVENT_NOT_STARTED;
-    if (is_ended_by(run, "forced"))
-        return HF_EVENT_FORCED;
-    if (is_ended_by(run, "epoch"))
-        return HF_EVENT_OUTDATED;
-    if (is_ended_by(run, "expired") || is_ended_by(run, "taken-back"))
-        return run->token ? HF_EVENT_ENDED : HF_EVENT_WAIT_ENDED;
-    return run->token ? HF_EVENT_RELEASED : HF_EVENT_LEFT;
+    if (run->ended_by == HF_WHY_NOT_STARTED)
+        return HF_ROW_NOT_STARTED;
+    if (run->ended_by == HF_WHY_FORCED)
+        return HF_ROW_FORCED;
+    if (run->ended_by == HF_WHY_EPOCH)
+        return HF_ROW_OUTDATED;
+    if (run->ended_by == HF_WHY_EXPIRED || run->ended_by == HF_WHY_TAKEN_BACK)
+        return run->token ? HF_ROW_ENDED : HF_ROW_WAIT_ENDED;
+    return run->token ? HF_ROW_RELEASED : HF_ROW_LEFT;
 }
 
 bool hf_run_change(const struct hf_run *run, enum hf_run_step step,
                    struct hf_audit_row *row)
 {
     const struct hf_run_stamp *stamp = &run->steps[step];
-    enum hf_event_kind kind =
-        run->was_handed_over ? HF_EVENT_HANDED_OVER : HF_EVENT_GRANTED;
+    enum hf_row_kind kind =
+        run->was_handed_over ? HF_ROW_HANDED_OVER : HF_ROW_GRANTED;
 
     *row = (struct hf_audit_row){.at = hf_run_position(run, step),
                                  .time_ms = stamp->time_ms,
@@ -160,18 +155,18 @@ bool hf_run_change(const struct hf_run *run, enum hf_run_step step,
     memcpy(row->key, run->key, sizeof(row->key));
     memcpy(row->cluster, run->cluster, sizeof(row->cluster));
     if (step == HF_RUN_QUEUED) {
-        kind = HF_EVENT_QUEUED;
+        kind = HF_ROW_QUEUED;
         row->token = 0;
         row->who.since_wall_ms = stamp->time_ms;
     } else if (step == HF_RUN_ENDED) {
         kind = ending_change(run);
         row->result = run->result;
         row->force = run->force;
-        if (kind != HF_EVENT_NOT_STARTED)
-            memcpy(row->cause, run->ended_by, sizeof(row->cause));
+        if (kind != HF_ROW_NOT_STARTED)
+            row->cause = run->ended_by;
     } else if (run->was_handed_over) {
-        snprintf(row->cause, sizeof(row->cause), "handed-on");
+        row->cause = HF_WHY_HANDED_ON;
     }
-    snprintf(row->change, sizeof(row->change), "%s", hf_event_names[kind]);
+    row->kind = kind;
     return step == HF_RUN_ENDED ? run->is_end_reported : stamp->time_ms != 0;
 }

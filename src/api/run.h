@@ -51,10 +51,7 @@ struct hf_run {
      * continues. */
     int64_t until_ms;
     int64_t sure_ms; /* The earliest time at which the run can have ended. */
-    /* What ended the run: a cause as in struct hf_audit_row, "not-started",
-     * "unknown" (it ended during a period that is missing from the history), or
-     * "damaged" (its row cannot be read). "" while the run continues. */
-    char ended_by[16];
+    enum hf_why ended_by; /* HF_WHY_NONE while the run continues */
     struct hf_result result;
     struct hf_force_summary force;
     struct hf_run_stamp steps[HF_RUN_STEPS];

@@ -2,6 +2,7 @@
 /* Parses and classifies one change of a history; see change.h. */
 #include "audit/change.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/field.h"
@@ -91,7 +92,8 @@ enum hf_err hf_audit_change_of(const struct hf_audit_row *row,
     *change = (struct hf_audit_change){.at_revision = row->at.revision,
                                        .token = row->token,
                                        .mode = (enum hf_mode)row->who.mode};
-    memcpy(change->change, row->change, sizeof(change->change));
+    snprintf(change->change, sizeof(change->change), "%s",
+             hf_row_kind_names[row->kind]);
     memcpy(change->key, row->key, sizeof(change->key));
     memcpy(change->grant, row->who.grant, sizeof(change->grant));
     return classify(change, error);

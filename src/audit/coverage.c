@@ -54,11 +54,6 @@ struct hf_coverage_break {
     bool has_hold;
 };
 
-static bool is_change(const struct hf_audit_row *row, const char *change)
-{
-    return strcmp(row->change, change) == 0;
-}
-
 static struct hf_covered_store *find_store(const struct hf_coverage *coverage,
                                            const char *lineage)
 {
@@ -104,7 +99,7 @@ static void add_break(struct hf_coverage *coverage,
                                      .at = row->at,
                                      .since_ms = since_ms,
                                      .until_ms = row->time_ms,
-                                     .is_clock = is_change(row, "clock"),
+                                     .is_clock = row->kind == HF_ROW_CLOCK,
                                      .step_ms = row->step_ms,
                                      .resumed_ms = store->resumed_ms,
                                      .has_hold = store->has_hold};
@@ -124,7 +119,7 @@ static void add_gap(struct hf_coverage *coverage,
     if (row->earliest_ms)
         store->reached_ms = row->earliest_ms;
     /* If the history begins at revision 0, there can be no older hold. */
-    if (is_change(row, "watching") && !row->at.revision && !store->reached_ms)
+    if (row->kind == HF_ROW_WATCHING && !row->at.revision && !store->reached_ms)
         store->has_hold = true;
     if (!store->reached_ms)
         return;
@@ -156,7 +151,7 @@ int64_t hf_coverage_add(struct hf_coverage *coverage,
     if (!store)
         return 0;
     reached_ms = store->reached_ms;
-    if (is_change(row, "clock")) {
+    if (row->kind == HF_ROW_CLOCK) {
         add_break(coverage, store, row, row->earliest_ms);
         return reached_ms;
     }
@@ -165,13 +160,13 @@ int64_t hf_coverage_add(struct hf_coverage *coverage,
      * record of a hold that ended long ago, which a restore of the store has
      * brought back.
      */
-    if (row->token && !is_change(row, "outdated"))
+    if (row->token && row->kind != HF_ROW_OUTDATED)
         store->has_hold |= record_hold(store, row);
     else if (row->token)
         (void)record_hold(store, row);
-    if (is_change(row, "watching") || is_change(row, "missed"))
+    if (hf_audit_row_is_gap(row))
         add_gap(coverage, store, row);
-    if (is_change(row, "present"))
+    if (row->kind == HF_ROW_PRESENT)
         store->reached_ms = INT64_MAX;
     else if (hf_audit_row_reached_ms(row))
         store->reached_ms = hf_audit_row_reached_ms(row);
@@ -282,8 +277,9 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
         if (!item->is_clock && !item->has_hold &&
             item->resumed_ms < item->since_ms &&
             is_relevant(coverage, &coverage->stores[item->store]))
-            take(context, "unseen", item->resumed_ms, item->since_ms);
-        take(context, item->is_clock ? "clock" : "", since_ms, item->until_ms);
+            take(context, HF_GAP_UNSEEN, item->resumed_ms, item->since_ms);
+        take(context, item->is_clock ? HF_GAP_CLOCK : HF_GAP_MISSING, since_ms,
+             item->until_ms);
     }
     for (size_t i = 0; i < coverage->store_count; i++) {
         const struct hf_covered_store *store = &coverage->stores[i];
@@ -293,12 +289,12 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
 
         if (!is_relevant(coverage, store))
             continue;
-        take(context, "", others.first_ms, store->began_ms);
+        take(context, HF_GAP_MISSING, others.first_ms, store->began_ms);
         if (store->reached_ms != INT64_MAX && known_ms < others.last_ms)
-            take(context, "", known_ms, others.last_ms);
+            take(context, HF_GAP_MISSING, known_ms, others.last_ms);
     }
     if (!coverage->store_count)
-        take(context, "", 0, INT64_MAX);
+        take(context, HF_GAP_MISSING, 0, INT64_MAX);
 }
 
 int64_t hf_coverage_limit(const struct hf_coverage *coverage,

@@ -27,10 +27,7 @@ struct hf_coverage {
 };
 
 /*
- * Add the next row. The rows of each store must be added in order. Two kinds of
- * rows are accepted besides those of an audit trail (api/row.h). "held" says
- * that a hold exists now. "present" says that the rows of this store reach to
- * the present, and that a "held" row has been added for every current hold.
+ * Add the next row. The rows of each store must be added in order.
  *
  * Returns the time up to which the store was covered before this row, or 0.
  */
@@ -41,13 +38,22 @@ int64_t hf_coverage_add(struct hf_coverage *coverage,
 void hf_coverage_add_run(struct hf_coverage *coverage,
                          const struct hf_run *run);
 
+/* Why nothing certain is known about a stretch of time. */
+enum hf_gap_kind {
+    HF_GAP_MISSING, /* Rows are missing. */
+    HF_GAP_CLOCK,   /* The clock has jumped. */
+    /* An older hold could have lasted through it without leaving a row. */
+    HF_GAP_UNSEEN,
+    /* audit/spans.h adds the last two kinds. */
+    HF_GAP_BEGIN, /* A hold began at an unknown time within it. */
+    HF_GAP_LATE   /* A hold began or ended at an unconfirmed time within it. */
+};
+
 /*
- * Receives one uncovered stretch of time. `why` is "" if rows are missing,
- * "clock" if the clock has jumped, or "unseen" if an older hold could have
- * lasted through this time without leaving a row. since_ms may be 0, and
- * until_ms may be INT64_MAX.
+ * Receives one uncovered stretch of time. since_ms may be 0, and until_ms may
+ * be INT64_MAX.
  */
-typedef void hf_coverage_gap_fn(void *context, const char *why,
+typedef void hf_coverage_gap_fn(void *context, enum hf_gap_kind kind,
                                 int64_t since_ms, int64_t until_ms);
 /* Call `take` for each stretch of time that is not covered. */
 void hf_coverage_each_gap(const struct hf_coverage *coverage,

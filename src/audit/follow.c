@@ -11,7 +11,6 @@
 #include "audit/follow.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -122,7 +121,7 @@ static enum hf_err load_cursor(struct hf_follow *follow, const char *lineage,
 }
 
 static void skip_ahead(struct hf_follow_cursor *cursor, uint32_t epoch,
-                       uint64_t after, const char *cause)
+                       uint64_t after, enum hf_why cause)
 {
     cursor->epoch = epoch;
     cursor->after = after;
@@ -160,14 +159,14 @@ static enum hf_err align_cursor(struct hf_follow *follow,
         return error->code;
     if (store->restored_epoch > cursor->epoch)
         skip_ahead(cursor, store->restored_epoch, store->restored_after,
-                   "restored");
+                   HF_WHY_RESTORED);
     /*
      * The store has a new epoch, but at a revision that we have already passed.
      * So the store must have been restored from a backup without any arbiter
      * noticing, and an operator has then raised the epoch by hand.
      */
     if (store->epoch > cursor->epoch && store->revision <= cursor->after)
-        skip_ahead(cursor, store->epoch, store->revision - 1, "restored");
+        skip_ahead(cursor, store->epoch, store->revision - 1, HF_WHY_RESTORED);
     if (store->epoch < cursor->epoch || store->store_revision < cursor->after)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
@@ -177,7 +176,7 @@ static enum hf_err align_cursor(struct hf_follow *follow,
             store->epoch, store->store_revision, cursor->after, cursor->epoch);
     if (follow->is_on_etcd &&
         store->store_revision - cursor->after > BACKLOG_MAX)
-        skip_ahead(cursor, store->epoch, store->store_revision, "skipped");
+        skip_ahead(cursor, store->epoch, store->store_revision, HF_WHY_SKIPPED);
     return HF_ERR_OK;
 }
 
@@ -240,7 +239,7 @@ static void add_row(struct hf_follow *follow, struct hf_audit_row *row)
  * after all changes of its revision. Returns the row, in the batch.
  */
 static struct hf_audit_row *add_fact(struct hf_follow *follow,
-                                     const char *change, const char *cause,
+                                     enum hf_row_kind kind, enum hf_why cause,
                                      uint64_t revision, int64_t time_ms)
 {
     const struct hf_audit_position *last = &follow->cursor.last;
@@ -252,8 +251,8 @@ static struct hf_audit_row *add_fact(struct hf_follow *follow,
     if (last->epoch == follow->cursor.epoch && last->revision == revision &&
         last->index >= HF_AUDIT_INDEX_BEHIND)
         row.at.index = last->index + 1;
-    snprintf(row.change, sizeof(row.change), "%s", change);
-    snprintf(row.cause, sizeof(row.cause), "%s", cause);
+    row.kind = kind;
+    row.cause = cause;
     add_row(follow, &row);
     return &follow->rows[follow->count - 1];
 }
@@ -272,10 +271,10 @@ static void add_start(struct hf_follow *follow, uint32_t epoch, int64_t time_ms)
     if (!cursor->epoch)
         cursor->epoch = epoch ? epoch : 1;
     if (!cursor->last.epoch)
-        add_fact(follow, "watching", "", cursor->after, time_ms);
+        add_fact(follow, HF_ROW_WATCHING, HF_WHY_NONE, cursor->after, time_ms);
     else if (cursor->gap)
-        add_fact(follow, "missed", cursor->gap, cursor->after, time_ms);
-    cursor->gap = NULL;
+        add_fact(follow, HF_ROW_MISSED, cursor->gap, cursor->after, time_ms);
+    cursor->gap = HF_WHY_NONE;
 }
 
 /*
@@ -291,7 +290,8 @@ static void add_epoch(struct hf_follow *follow,
         store->revision > follow->cursor.after)
         return;
     follow->cursor.epoch = store->epoch;
-    row = add_fact(follow, "epoch", "", store->revision, store->at_wall_ms);
+    row = add_fact(follow, HF_ROW_EPOCH, HF_WHY_NONE, store->revision,
+                   store->at_wall_ms);
     if (follow->is_live)
         correct_time(follow, store, row);
 }
@@ -365,7 +365,8 @@ static void add_change(struct hf_follow *follow,
         struct hf_audit_row *start;
 
         cursor->epoch = epoch;
-        start = add_fact(follow, "epoch", "", cursor->after, row.time_ms);
+        start = add_fact(follow, HF_ROW_EPOCH, HF_WHY_NONE, cursor->after,
+                         row.time_ms);
         start->seen_ms = row.seen_ms;
         start->earliest_ms = row.earliest_ms;
     }
@@ -417,8 +418,8 @@ static void add_times(struct hf_follow *follow,
         return;
     follow->offset_ms = ms - at.ns / 1000000;
     if (has_stepped) {
-        struct hf_audit_row *step =
-            add_fact(follow, "clock", "", cursor->after, MAX(ms, due_ms));
+        struct hf_audit_row *step = add_fact(follow, HF_ROW_CLOCK, HF_WHY_NONE,
+                                             cursor->after, MAX(ms, due_ms));
 
         step->earliest_ms = MIN(ms, due_ms) - (due_ms - before->ms);
         step->step_ms = ms - due_ms;
@@ -431,7 +432,8 @@ static void add_times(struct hf_follow *follow,
     } else if (!follow->count &&
                cursor->after >= before->store.store_revision &&
                hf_time_reached(cursor->checkpoint_at, now->at)) {
-        add_fact(follow, "checkpoint", "", cursor->after, before->ms);
+        add_fact(follow, HF_ROW_CHECKPOINT, HF_WHY_NONE, cursor->after,
+                 before->ms);
     }
 }
 
@@ -489,7 +491,7 @@ static enum hf_err collect_rows(struct hf_follow *follow,
                        watch.out.watch.compacted >= store->revision
                            ? store->epoch
                            : cursor->epoch,
-                       watch.out.watch.compacted, "compacted");
+                       watch.out.watch.compacted, HF_WHY_COMPACTED);
         hf_request_clear(&watch);
         if (err)
             return err;

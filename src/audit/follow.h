@@ -21,8 +21,8 @@ struct hf_follow_cursor {
     uint64_t after;
     /* How many changes of revision `after` + 1 have been copied too. */
     uint32_t skip;
-    /* The cause of a gap whose row has not been written yet, or NULL. */
-    const char *gap;
+    /* The cause of a gap whose row has not been written yet, if any. */
+    enum hf_why gap;
     /* A lower bound for the time of the next change, or 0. */
     int64_t earliest_ms;
     /* When we last had all changes of the store, by our own clock; or 0. This

@@ -226,6 +226,18 @@ static int64_t number_of(const struct hf_field *field, const void *member)
 }
 
 /*
+ * Return the text that stands for a member in the checksum, or NULL if the
+ * member is summed as bytes or as a number. The file format has the names of
+ * kinds and causes in the checksum, but the numbers of the other enums.
+ */
+static const char *summed_text(const struct hf_field *field, const void *member)
+{
+    if (field->names == hf_row_kind_names || field->names == hf_why_names)
+        return field->names[*(const int *)member];
+    return field->kind == HF_FIELD_TEXT ? member : NULL;
+}
+
+/*
  * Compute the checksum of a row. SQLite itself does not notice if a value is
  * corrupted on the disk.
  */
@@ -235,9 +247,10 @@ static int64_t checksum_of(const struct hf_field *fields, const void *record)
 
     for (const struct hf_field *field = fields; field->name; field++) {
         const char *member = (const char *)record + field->offset;
+        const char *text = summed_text(field, member);
 
-        if (field->kind == HF_FIELD_TEXT)
-            sum = hf_fnv(sum, member, strlen(member) + 1);
+        if (text)
+            sum = hf_fnv(sum, text, strlen(text) + 1);
         else if (field->kind == HF_FIELD_HEX)
             sum = hf_fnv(sum, member, field->size);
         else

@@ -68,7 +68,7 @@ static void set_gap(struct hf_history *history, sqlite3_stmt *times,
                     struct hf_audit_row *row)
 {
     *row = (struct hf_audit_row){
-        .at = *at, .change = "missed", .cause = "damaged"};
+        .at = *at, .kind = HF_ROW_MISSED, .cause = HF_WHY_DAMAGED};
     if (!hf_history_next(history, times))
         return;
     row->earliest_ms = sqlite3_column_int64(times, 0);
@@ -258,7 +258,7 @@ static void load_run(struct hf_history *history, sqlite3_stmt *found,
     hf_history_text(found, 1, run->key, sizeof(run->key));
     run->who.since_wall_ms = run->sure_ms = sqlite3_column_int64(found, 2);
     run->until_ms = sqlite3_column_int64(found, 3);
-    snprintf(run->ended_by, sizeof(run->ended_by), "damaged");
+    run->ended_by = HF_WHY_DAMAGED;
     run->is_final = true;
     hf_run_derive(run);
 }
@@ -510,7 +510,7 @@ static void add_last_runs(struct page *page, sqlite3_stmt *select)
     while (hf_history_next(page->history, select)) {
         const struct hf_run *run = add_run(page, select);
 
-        if (!run || strcmp(run->ended_by, "damaged") != 0)
+        if (!run || run->ended_by != HF_WHY_DAMAGED)
             continue;
         page->out->missing_ms++;
         record_gap(page->out, (uint32_t)sqlite3_column_int64(select, 4),

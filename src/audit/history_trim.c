@@ -79,7 +79,7 @@ static void resume_gap(struct hf_history *history, int64_t id,
 static bool trim_start(struct hf_history *history, int64_t count,
                        int64_t before_ms)
 {
-    struct hf_audit_row start = {.change = "watching"};
+    struct hf_audit_row start = {.kind = HF_ROW_WATCHING};
 
     resume_gap(history, HF_HISTORY_START_ID, &start);
     /*
@@ -139,7 +139,8 @@ static bool find_busiest(struct hf_history *history,
  */
 static bool trim_busiest(struct hf_history *history, int64_t count)
 {
-    struct hf_audit_row gap = {.change = "missed", .cause = "crowded-out"};
+    struct hf_audit_row gap = {.kind = HF_ROW_MISSED,
+                               .cause = HF_WHY_CROWDED_OUT};
     char identity[HF_IDENTITY_SIZE] = "";
 
     if (!find_busiest(history, identity))

@@ -10,7 +10,6 @@
  * as after a restore. A run is "final" once no later change can correct its
  * end, and "unfinished" until then.
  */
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -25,11 +24,6 @@ struct stored_run {
     int64_t id;
     struct hf_run run;
 };
-
-static bool is_change(const struct hf_audit_row *row, const char *change)
-{
-    return strcmp(row->change, change) == 0;
-}
 
 /* ---- rows of runs -------------------------------------------------------- */
 
@@ -111,7 +105,7 @@ static struct hf_run_stamp stamp_of(const struct hf_audit_row *row)
 static void clear_end(struct hf_run *run)
 {
     run->until_ms = run->sure_ms = INT64_MAX;
-    run->ended_by[0] = '\0';
+    run->ended_by = HF_WHY_NONE;
     memset(&run->steps[HF_RUN_ENDED], 0, sizeof(*run->steps));
 }
 
@@ -135,13 +129,13 @@ static void set_holder(struct hf_run *run, const struct hf_audit_row *row)
  * Record that the run ended at some time between `sure_ms` and `until_ms`.
  * `row` is the change that shows this.
  */
-static void set_end(struct hf_run *run, const char *cause, int64_t sure_ms,
+static void set_end(struct hf_run *run, enum hf_why cause, int64_t sure_ms,
                     int64_t until_ms, const struct hf_audit_row *row)
 {
     run->until_ms = MAX(until_ms, run->who.since_wall_ms);
     run->sure_ms = MAX(MIN(sure_ms, until_ms), run->who.since_wall_ms);
     run->steps[HF_RUN_ENDED] = stamp_of(row);
-    snprintf(run->ended_by, sizeof(run->ended_by), "%s", cause);
+    run->ended_by = cause;
 }
 
 /*
@@ -191,11 +185,11 @@ static bool end_conflicting_holds(struct hf_history *history,
                       id);
             continue;
         }
-        was_held |= !run->ended_by[0];
-        if (!run->ended_by[0] && is_change(row, "handed-over"))
-            set_end(run, "handed-on", handed_ms, at_ms, row);
-        else if (!run->ended_by[0])
-            set_end(run, "unknown", 0, at_ms, row);
+        was_held |= !run->ended_by;
+        if (!run->ended_by && row->kind == HF_ROW_HANDED_OVER)
+            set_end(run, HF_WHY_HANDED_ON, handed_ms, at_ms, row);
+        else if (!run->ended_by)
+            set_end(run, HF_WHY_UNKNOWN, 0, at_ms, row);
         else if (at_ms < run->until_ms && at_ms >= run->sure_ms)
             run->until_ms = at_ms;
         run->is_final = true;
@@ -244,7 +238,7 @@ static void add_anonymous_holder(struct hf_history *history,
         "AND time_ms <= ?",
         "ti", row->at.lineage, at_ms);
     set_holder(&holder.run, &anonymous);
-    set_end(&holder.run, "handed-on", at_ms, at_ms, row);
+    set_end(&holder.run, HF_WHY_HANDED_ON, at_ms, at_ms, row);
     save_run(history, &holder);
 }
 
@@ -258,8 +252,8 @@ static void begin_wait(struct hf_history *history,
      * the same id.
      */
     if (load_unfinished_run(history, row, 0, &stored)) {
-        if (!stored.run.ended_by[0])
-            set_end(&stored.run, "unknown", 0, row->time_ms, row);
+        if (!stored.run.ended_by)
+            set_end(&stored.run, HF_WHY_UNKNOWN, 0, row->time_ms, row);
         stored.run.is_final = true;
         save_run(history, &stored);
     }
@@ -287,7 +281,7 @@ static void begin_hold(struct hf_history *history,
         set_holder(&stored.run, row);
     }
     stored.run.steps[HF_RUN_GRANTED] = stamp_of(row);
-    stored.run.was_handed_over = is_change(row, "handed-over");
+    stored.run.was_handed_over = row->kind == HF_ROW_HANDED_OVER;
     since_ms = hf_audit_row_is_unconfirmed(row) ? row->seen_ms
                                                 : stored.run.who.since_wall_ms;
     if (!end_all_conflicting_holds(history, row, since_ms) &&
@@ -296,7 +290,7 @@ static void begin_hold(struct hf_history *history,
     save_run(history, &stored);
 }
 
-static void set_reported_end(struct hf_run *run, const char *cause,
+static void set_reported_end(struct hf_run *run, enum hf_why cause,
                              const struct hf_audit_row *row)
 {
     int64_t sure_ms = hf_audit_row_is_late(row) ? row->earliest_ms
@@ -308,7 +302,7 @@ static void set_reported_end(struct hf_run *run, const char *cause,
      * this change. It may have ended long ago, because a restore can bring back
      * old records.
      */
-    if (is_change(row, "outdated") && row->token &&
+    if (row->kind == HF_ROW_OUTDATED && row->token &&
         !run->steps[HF_RUN_GRANTED].epoch)
         sure_ms = 0;
     set_end(run, cause, sure_ms, hf_audit_row_latest_ms(row), row);
@@ -337,7 +331,7 @@ static void end_run(struct hf_history *history, const struct hf_audit_row *row)
          * run.
          */
         if (!row->token || !load_unfinished_run(history, row, 0, &stored) ||
-            !stored.run.ended_by[0])
+            !stored.run.ended_by)
             memset(&stored, 0, sizeof(stored));
         set_holder(&stored.run, row);
     }
@@ -351,7 +345,7 @@ static void add_not_started(struct hf_history *history,
     struct stored_run stored = {.id = 0};
 
     set_holder(&stored.run, row);
-    set_reported_end(&stored.run, "not-started", row);
+    set_reported_end(&stored.run, HF_WHY_NOT_STARTED, row);
     save_run(history, &stored);
 }
 
@@ -386,8 +380,8 @@ static void confirm_hold(struct hf_history *history,
     }
     if (run->is_end_reported || run->is_final)
         return;
-    if (is_change(row, "dead"))
-        set_reported_end(run, "expired", row);
+    if (row->kind == HF_ROW_DEAD)
+        set_reported_end(run, HF_WHY_EXPIRED, row);
     else
         clear_end(run);
     save_run(history, &stored);
@@ -417,7 +411,8 @@ static void interrupt_runs(struct hf_history *history,
         if (!load_run(history, sqlite3_column_int64(select, 0), row, &stored) ||
             begins_after(history, &stored.run, row))
             continue;
-        set_end(&stored.run, is_change(row, "epoch") ? "epoch" : "unknown",
+        set_end(&stored.run,
+                row->kind == HF_ROW_EPOCH ? HF_WHY_EPOCH : HF_WHY_UNKNOWN,
                 sure_ms, hf_audit_row_latest_ms(row), row);
         /*
          * If `row` comes from another store than the run, its position cannot
@@ -437,13 +432,13 @@ static void interrupt_runs(struct hf_history *history,
 static void add_event(struct hf_history *history,
                       const struct hf_audit_row *row)
 {
-    bool is_gap = is_change(row, "watching") || is_change(row, "missed");
+    bool is_gap = hf_audit_row_is_gap(row);
 
-    if (is_gap || is_change(row, "epoch"))
+    if (is_gap || row->kind == HF_ROW_EPOCH)
         interrupt_runs(history, row);
-    else if (is_change(row, "revoked"))
+    else if (row->kind == HF_ROW_REVOKED)
         record_revocation(history, row);
-    if (strcmp(row->cause, "restored") == 0)
+    if (row->cause == HF_WHY_RESTORED)
         history->restored_epoch = row->at.epoch;
     if (is_gap || history->kind != HF_HISTORY_TEMPORARY)
         hf_history_store(history, &history->events, 0, row);
@@ -462,17 +457,17 @@ static void add_change(struct hf_history *history,
                       hf_token_epoch(row->token) < history->restored_epoch &&
                       !is_old;
 
-    if (!row->key[0] || is_revived || is_change(row, "revoked"))
+    if (!row->key[0] || is_revived || row->kind == HF_ROW_REVOKED)
         add_event(history, row);
-    else if (is_change(row, "queued"))
+    else if (row->kind == HF_ROW_QUEUED)
         begin_wait(history, row);
     else if (hf_audit_row_begins(row))
         begin_hold(history, row, is_old);
-    else if (is_change(row, "not-started"))
+    else if (row->kind == HF_ROW_NOT_STARTED)
         add_not_started(history, row);
-    else if (is_change(row, "held") || is_change(row, "dead"))
+    else if (row->kind == HF_ROW_HELD || row->kind == HF_ROW_DEAD)
         confirm_hold(history, row);
-    else if (row->cause[0])
+    else if (row->cause)
         end_run(history, row);
     else
         add_event(history, row);
@@ -514,11 +509,11 @@ static void set_earliest(struct hf_history *history, struct hf_audit_row *row)
 {
     const struct hf_audit_row *before = &history->last;
     bool follows = row->key[0] && hf_audit_row_is_late(row) &&
-                   (before->key[0] || is_change(before, "checkpoint"));
+                   (before->key[0] || before->kind == HF_ROW_CHECKPOINT);
 
-    if (!row->earliest_ms && (follows || is_change(row, "missed")))
+    if (!row->earliest_ms && (follows || row->kind == HF_ROW_MISSED))
         row->earliest_ms = MIN(hf_audit_row_reached_ms(before), row->time_ms);
-    if (is_change(row, "watching") && !row->at.revision) {
+    if (row->kind == HF_ROW_WATCHING && !row->at.revision) {
         struct hf_audit_row other;
 
         hf_history_newest(history, &other);

@@ -48,8 +48,9 @@ struct reading {
      * only the changes that the sink already has.
      */
     uint32_t skipped;
-    /* The kind of gap row to emit before the store's next change, or NULL. */
-    const char *gap;
+    /* A gap row of the kind `gap` must precede the store's next change. */
+    bool is_gap_due;
+    enum hf_row_kind gap;
     /* The store was restored, and we have not yet emitted the gap for that. */
     bool is_restore_due;
 };
@@ -62,13 +63,12 @@ static enum hf_err deliver_row(struct hf_source *source,
                          : source->take(source, row, error);
 }
 
-static enum hf_err emit_event(struct hf_source *source, const char *change,
+static enum hf_err emit_event(struct hf_source *source, enum hf_row_kind kind,
                               const struct hf_audit_position *at,
                               int64_t time_ms, struct hf_error *error)
 {
-    struct hf_audit_row row = {.at = *at, .time_ms = time_ms};
+    struct hf_audit_row row = {.at = *at, .kind = kind, .time_ms = time_ms};
 
-    snprintf(row.change, sizeof(row.change), "%s", change);
     return deliver_row(source, &row, error);
 }
 
@@ -80,7 +80,7 @@ static enum hf_err emit_row(struct hf_source *source,
         return deliver_row(source, row, error);
     if (!source->window || !hf_audit_row_reached_ms(row))
         return HF_ERR_OK;
-    return emit_event(source, "checkpoint", &row->at,
+    return emit_event(source, HF_ROW_CHECKPOINT, &row->at,
                       hf_audit_row_reached_ms(row), error);
 }
 
@@ -117,7 +117,8 @@ static enum hf_err prove_coverage(struct reading *reading,
 
         if (ms > source->window->last_ms &&
             hf_audit_position_compare(&next[i].at, limit) < 0)
-            return emit_event(source, "checkpoint", &next[i].at, ms, error);
+            return emit_event(source, HF_ROW_CHECKPOINT, &next[i].at, ms,
+                              error);
     }
     return HF_ERR_OK;
 }
@@ -153,12 +154,10 @@ static enum hf_err emit_sink_row(struct reading *reading,
         return HF_ERR_OK;
     if ((strcmp(row->at.lineage, last->at.lineage) != 0 ||
          row->earliest_ms == HF_AUDIT_UNBOUNDED_MS ||
-         (!row->key[0] && strcmp(row->change, "checkpoint") != 0)) &&
+         (!row->key[0] && row->kind != HF_ROW_CHECKPOINT)) &&
         prove_coverage(reading, last, &row->at, error))
         return error->code;
-    if ((strcmp(row->change, "missed") == 0 ||
-         strcmp(row->change, "watching") == 0) &&
-        narrow_gap(reading, row, error))
+    if (hf_audit_row_is_gap(row) && narrow_gap(reading, row, error))
         return error->code;
     *last = *row;
     return emit_row(reading->source, row, error);
@@ -431,8 +430,8 @@ static enum hf_err emit_pages(struct reading *reading,
     }
     if (!err && first.whole_ms && reading->source->window &&
         page->out.trail.next.epoch)
-        err = emit_event(reading->source, "checkpoint", &page->out.trail.next,
-                         first.whole_ms, error);
+        err = emit_event(reading->source, HF_ROW_CHECKPOINT,
+                         &page->out.trail.next, first.whole_ms, error);
     hf_request_clear(page);
     return err;
 }
@@ -600,21 +599,21 @@ static enum hf_err emit_gaps(struct reading *reading, uint64_t revision,
 {
     const struct hf_epoch_info *store = &reading->epoch.out.epoch;
     struct hf_audit_row row = {.at.epoch = store->restored_epoch,
-                               .change = "missed",
-                               .cause = "restored",
+                               .kind = HF_ROW_MISSED,
+                               .cause = HF_WHY_RESTORED,
                                .time_ms = time_ms - 1};
-    const char *gap = reading->gap;
+    bool has_gap = reading->is_gap_due;
 
-    reading->gap = NULL;
+    reading->is_gap_due = false;
     if (!reading->source->began_ms)
         reading->source->began_ms = time_ms;
-    if (gap &&
-        emit_event(reading->source, gap, &reading->seam, time_ms - 1, error))
+    if (has_gap && emit_event(reading->source, reading->gap, &reading->seam,
+                              time_ms - 1, error))
         return error->code;
     if (!reading->is_restore_due || revision <= store->restored_after)
         return HF_ERR_OK;
     reading->is_restore_due = false;
-    if (!gap && store->epoch == store->restored_epoch)
+    if (!has_gap && store->epoch == store->restored_epoch)
         row.time_ms = store->at_wall_ms;
     return emit_row(reading->source, &row, error);
 }
@@ -680,7 +679,9 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
             err = emit_changes(reading, &watch, error);
         if (watch.out.watch.missed &&
             watch.out.watch.compacted > reading->seam.revision) {
-            reading->gap = reading->gap ? reading->gap : "missed";
+            if (!reading->is_gap_due)
+                reading->gap = HF_ROW_MISSED;
+            reading->is_gap_due = true;
             reading->seam.revision = watch.out.watch.compacted;
         }
         if (watch.out.watch.missed &&
@@ -714,7 +715,7 @@ static enum hf_err emit_current_hold(struct reading *reading,
 
     if (!info->token)
         return HF_ERR_OK;
-    snprintf(row.change, sizeof(row.change), is_over ? "dead" : "held");
+    row.kind = is_over ? HF_ROW_DEAD : HF_ROW_HELD;
     /*
      * The start time in the store's record may come from another arbiter's
      * wrong clock. So avoid using that time for a hold that was granted after
@@ -748,7 +749,7 @@ static enum hf_err read_store(struct reading *reading, struct hf_error *error)
         err = emit_current_hold(reading, &list->out.records.infos[i], error);
     if (err || list->out.records.more)
         return err;
-    return emit_event(reading->source, "present", &reading->seam,
+    return emit_event(reading->source, HF_ROW_PRESENT, &reading->seam,
                       reading->now_ms - 1, error);
 }
 
@@ -806,7 +807,8 @@ static enum hf_err read_all(struct reading *reading, struct hf_error *error)
     source->is_unused = has_store && !epoch->exists;
     memcpy(reading->seam.lineage, epoch->store_id, sizeof(epoch->store_id));
     if (!reading->sink) {
-        reading->gap = "watching";
+        reading->is_gap_due = true;
+        reading->gap = HF_ROW_WATCHING;
         reading->is_restore_due = epoch->restored_epoch != 0;
         if (has_store)
             return read_store(reading, error);

@@ -9,7 +9,6 @@
  */
 #include "audit/spans.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -29,7 +28,7 @@ enum hf_err hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row,
     int64_t reached_ms = hf_coverage_add(&spans->coverage, row);
     struct hf_audit_row bounded;
 
-    if (strcmp(row->change, "checkpoint") == 0)
+    if (row->kind == HF_ROW_CHECKPOINT)
         return HF_ERR_OK;
     if (open_history(spans, error))
         return error->code;
@@ -71,13 +70,14 @@ static void add_span(struct hf_spans *spans, const struct hf_audit_span *span)
         to->list[to->count++] = *span;
 }
 
-static void add_gap_span(void *spans, const char *why, int64_t since_ms,
+static void add_gap_span(void *spans, enum hf_gap_kind kind, int64_t since_ms,
                          int64_t until_ms)
 {
-    struct hf_audit_span gap = {
-        .kind = HF_SPAN_GAP, .since_ms = since_ms, .until_ms = until_ms};
+    struct hf_audit_span gap = {.kind = HF_SPAN_GAP,
+                                .gap = kind,
+                                .since_ms = since_ms,
+                                .until_ms = until_ms};
 
-    snprintf(gap.end, sizeof(gap.end), "%s", why);
     add_span(spans, &gap);
 }
 
@@ -86,7 +86,7 @@ static void finish_late_gap(struct hf_spans *spans)
     const struct hf_time_range *late = &spans->late;
 
     if (late->last_ms)
-        add_gap_span(spans, "late",
+        add_gap_span(spans, HF_GAP_LATE,
                      late->first_ms == HF_AUDIT_UNBOUNDED_MS ? 0
                                                              : late->first_ms,
                      late->last_ms);
@@ -130,13 +130,14 @@ static void add_uncertain_times(struct hf_spans *spans,
     if (hf_run_is_unconfirmed(run, HF_RUN_GRANTED))
         add_late_gap(spans, granted);
     else if (granted->earliest_ms)
-        add_gap_span(spans, "begin", granted->earliest_ms, granted->time_ms);
+        add_gap_span(spans, HF_GAP_BEGIN, granted->earliest_ms,
+                     granted->time_ms);
     if (hf_run_is_unconfirmed(run, HF_RUN_ENDED) && ended_ms != ended->seen_ms)
         add_late_gap(spans, ended);
     if (run->is_end_reported && !hf_run_is_unconfirmed(run, HF_RUN_GRANTED) &&
         !hf_run_is_unconfirmed(run, HF_RUN_ENDED) &&
         hf_sum_ns(ended_ms, HF_AUDIT_SKEW_MS) < run->who.since_wall_ms)
-        add_gap_span(spans, "clock", hf_sum_ns(ended_ms, -ran_ms),
+        add_gap_span(spans, HF_GAP_CLOCK, hf_sum_ns(ended_ms, -ran_ms),
                      hf_sum_ns(run->who.since_wall_ms, ran_ms));
 }
 
@@ -145,7 +146,7 @@ static void add_wait_span(struct hf_spans *spans,
 {
     struct hf_audit_span wait = {.kind = HF_SPAN_WAIT,
                                  .since_ms = hold->queued_ms,
-                                 .end = "granted",
+                                 .end = HF_WHY_GRANTED,
                                  .who = hold->who};
 
     wait.until_ms = wait.sure_ms = MAX(hold->since_ms, wait.since_ms);
@@ -169,7 +170,7 @@ static void bound_open_run(const struct hf_spans *spans,
     if (moved_ms == INT64_MAX || span->sure_ms >= moved_ms)
         return;
     span->until_ms = moved_ms;
-    snprintf(span->end, sizeof(span->end), "unknown");
+    span->end = HF_WHY_UNKNOWN;
 }
 
 /*
@@ -229,6 +230,7 @@ static void add_spans_of_run(void *context, const struct hf_run *run)
                                  .latest_ms = run->until_ms,
                                  .sure_ms = run->sure_ms,
                                  .sure_since_ms = run->who.since_wall_ms,
+                                 .end = run->ended_by,
                                  .epoch = ended->epoch,
                                  .revision = ended->revision,
                                  .token = run->token,
@@ -237,10 +239,9 @@ static void add_spans_of_run(void *context, const struct hf_run *run)
                                  .result = run->result};
 
     memcpy(span.key, run->key, sizeof(span.key));
-    memcpy(span.end, run->ended_by, sizeof(span.end));
-    if (!span.end[0])
+    if (!span.end)
         bound_open_run(spans, run, &span);
-    span.is_bound = span.end[0] && span.sure_ms < span.until_ms;
+    span.is_bound = span.end && span.sure_ms < span.until_ms;
     /*
      * If the arbiter could not confirm when the run ended, end the span at the
      * recorded time anyway, because that time is nearly always right. For a
@@ -258,7 +259,7 @@ static void add_spans_of_run(void *context, const struct hf_run *run)
         spans->was_ever_held = true;
         bound_start(spans, run, &span);
         add_uncertain_times(spans, run);
-    } else if (strcmp(span.end, "not-started") == 0) {
+    } else if (span.end == HF_WHY_NOT_STARTED) {
         span.kind = HF_SPAN_NOT_STARTED;
     }
     if (span.queued_ms)

@@ -38,17 +38,9 @@ struct hf_audit_span {
      * we know the end of the hold only from another arbiter's clock, which may
      * be wrong. */
     int64_t latest_ms;
-    /*
-     * For a hold or wait, why it ended: the `ended_by` of its run, "granted"
-     * for a wait that got the key, or "" if it has not ended.
-     *
-     * For a gap, its reason: "" (rows are missing), "clock" (the clock has
-     * jumped), "begin" (a hold began at an unknown time within the gap),
-     * "late" (a hold began or ended at an unconfirmed time within the gap) or
-     * "unseen" (an older hold could have lasted through the gap without leaving
-     * a row).
-     */
-    char end[16];
+    /* Why a hold or wait ended, or HF_WHY_NONE if it has not ended. */
+    enum hf_why end;
+    enum hf_gap_kind gap; /* only for HF_SPAN_GAP */
     /* When the holder began to wait, or 0 if no wait is known. */
     int64_t queued_ms;
     uint32_t epoch; /* with `revision`, the position of the end; or 0 */

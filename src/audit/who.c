@@ -55,9 +55,9 @@ enum hf_who_answer hf_who_decide(const struct hf_source *source)
     for (size_t i = 0; i < spans->found.count; i++) {
         const struct hf_audit_span *span = &spans->found.list[i];
 
-        has_jumped |= strcmp(span->end, "clock") == 0;
+        has_jumped |= span->kind == HF_SPAN_GAP && span->gap == HF_GAP_CLOCK;
         if (covers_window(source, span) &&
-            (!has_jumped || (source->is_now && !span->end[0])))
+            (!has_jumped || (source->is_now && !span->end)))
             return HF_WHO_HELD;
         if (span->kind != HF_SPAN_WAIT && !span->token)
             has_gap = true;

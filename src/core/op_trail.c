@@ -12,7 +12,7 @@
 
 static bool shows_row(const struct hf_op *op, const struct hf_audit_row *row)
 {
-    if (strcmp(row->change, "policy") == 0)
+    if (row->kind == HF_ROW_POLICY)
         return hf_policy_shows_rules(op);
     return hf_policy_shows(op, row->key);
 }

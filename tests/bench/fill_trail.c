@@ -31,9 +31,10 @@ static void flush(void)
     count = 0;
 }
 
-static void add(struct hf_audit_row *row, const char *change, int64_t time_ms)
+static void add(struct hf_audit_row *row, enum hf_row_kind kind,
+                int64_t time_ms)
 {
-    snprintf(row->change, sizeof(row->change), "%s", change);
+    row->kind = kind;
     row->time_ms = time_ms;
     row->seen_ms = time_ms + 1;
     rows[count++] = *row;
@@ -57,12 +58,12 @@ static void add_run(struct hf_audit_position *at, long number, long keys,
     snprintf(row.who.session, sizeof(row.who.session), "%032lx", number);
     memcpy(row.who.grant, &number, sizeof(number));
     (void)hf_token_make(EPOCH, row.at.revision, &row.token);
-    add(&row, "granted", since_ms);
-    snprintf(row.cause, sizeof(row.cause), "released");
+    add(&row, HF_ROW_GRANTED, since_ms);
+    row.cause = HF_WHY_RELEASED;
     row.result = (struct hf_result){.ending = HF_ENDING_EXIT,
                                     .status = number % 101 == 0,
                                     .ran_ms = ran_ms};
-    add(&row, "released", since_ms + ran_ms);
+    add(&row, HF_ROW_RELEASED, since_ms + ran_ms);
     *at = row.at;
 }
 
@@ -79,7 +80,7 @@ int main(int argc, char **argv)
         errx(64, "usage: fill_trail FILE RUNS KEYS");
     if (hf_history_open(HF_HISTORY_TRAIL, argv[1], false, &history, &error))
         errx(1, "%s", error.text);
-    add(&row, "watching", start_ms);
+    add(&row, HF_ROW_WATCHING, start_ms);
     for (long i = 0; i < runs; i++)
         add_run(&row.at, i, keys, start_ms + i * SPAN_MS / runs,
                 SPAN_MS / runs / 2);

@@ -90,8 +90,8 @@ static void begin_revision(void)
     model.now_ms += TICK_MS * draw(1, 3);
 }
 
-static void append(struct hf_audit_row *row, const char *change,
-                   const char *cause)
+static void append(struct hf_audit_row *row, enum hf_row_kind kind,
+                   enum hf_why cause)
 {
     struct hf_error error;
 
@@ -99,8 +99,8 @@ static void append(struct hf_audit_row *row, const char *change,
                                          model.index++};
     row->time_ms = model.now_ms;
     row->seen_ms = model.now_ms + 1;
-    snprintf(row->change, sizeof(row->change), "%s", change);
-    snprintf(row->cause, sizeof(row->cause), "%s", cause);
+    row->kind = kind;
+    row->cause = cause;
     /* Sometimes append the row twice, as a writer does after a crash. */
     for (int64_t times = draw(1, 2); !model.is_away && times > 0; times--)
         REQUIRE(!hf_history_append(model.history, row, 1, &error));
@@ -119,8 +119,7 @@ static struct hf_audit_row row_of(const struct hold *hold)
     return row;
 }
 
-static void end_hold(int key, const char *change, const char *cause,
-                     bool has_outcome)
+static void end_hold(int key, enum hf_why cause, bool has_outcome)
 {
     struct hold *hold = model.holders[key];
     struct hf_audit_row row = row_of(hold);
@@ -129,10 +128,12 @@ static void end_hold(int key, const char *change, const char *cause,
     if (has_outcome)
         row.result = (struct hf_result){.ending = HF_ENDING_EXIT,
                                         .status = (uint32_t)draw(0, 1)};
-    hold->has_failed = row.result.status || strcmp(cause, "expired") == 0;
-    row.earliest_ms = strcmp(cause, "expired") == 0 ? model.now_ms - 1 : 0;
-    if (change)
-        append(&row, change, cause);
+    hold->has_failed = row.result.status || cause == HF_WHY_EXPIRED;
+    row.earliest_ms = cause == HF_WHY_EXPIRED ? model.now_ms - 1 : 0;
+    /* A hand-over reports the release only if there is an outcome. */
+    if (cause != HF_WHY_HANDED_ON || has_outcome)
+        append(&row, cause == HF_WHY_EXPIRED ? HF_ROW_ENDED : HF_ROW_RELEASED,
+               cause);
     model.holders[key] = NULL;
 }
 
@@ -153,16 +154,15 @@ static void grant(int key)
 
         hold->queued_ms = hold->since_ms = model.now_ms;
         row = row_of(hold);
-        append(&row, "queued", "");
+        append(&row, HF_ROW_QUEUED, HF_WHY_NONE);
         begin_revision();
-        end_hold(key, has_outcome ? "released" : NULL, "handed-on",
-                 has_outcome);
+        end_hold(key, HF_WHY_HANDED_ON, has_outcome);
     }
     REQUIRE(hf_token_make(EPOCH, model.revision, &hold->token));
     hold->since_ms = model.now_ms;
     row = row_of(hold);
-    append(&row, is_handed_over ? "handed-over" : "granted",
-           is_handed_over ? "handed-on" : "");
+    append(&row, is_handed_over ? HF_ROW_HANDED_OVER : HF_ROW_GRANTED,
+           is_handed_over ? HF_WHY_HANDED_ON : HF_WHY_NONE);
     model.holders[key] = hold;
 }
 
@@ -177,9 +177,9 @@ static void change_a_key(void)
     }
     begin_revision();
     if (choice == 2)
-        end_hold(key, "ended", "expired", false);
+        end_hold(key, HF_WHY_EXPIRED, false);
     else
-        end_hold(key, "released", "released", choice > 3);
+        end_hold(key, HF_WHY_RELEASED, choice > 3);
 }
 
 static void miss_changes(void)
@@ -191,7 +191,7 @@ static void miss_changes(void)
     change_a_key();
     model.is_away = false;
     begin_revision();
-    append(&row, "missed", "compacted");
+    append(&row, HF_ROW_MISSED, HF_WHY_COMPACTED);
     note_loss(from_ms - 10 * TICK_MS, model.now_ms);
 }
 
@@ -506,7 +506,7 @@ static void no_answer_is_wrong_and_only_damaged_rows_are_lost(void **state)
                                .now_ms = START_MS};
         snprintf(model.path, sizeof(model.path), "%s/trail", folder);
         reopen();
-        append(&start, "watching", "");
+        append(&start, HF_ROW_WATCHING, HF_WHY_NONE);
         for (int step = 0; step < STEPS; step++)
             take_step();
         ask_changes();

@@ -13,7 +13,7 @@
 static struct hf_audit_row grant_at(int64_t earliest_ms, int64_t time_ms,
                                     int64_t seen_ms)
 {
-    return (struct hf_audit_row){.change = "granted",
+    return (struct hf_audit_row){.kind = HF_ROW_GRANTED,
                                  .key = "t/n/k",
                                  .earliest_ms = earliest_ms,
                                  .time_ms = time_ms,
@@ -85,6 +85,18 @@ static void the_time_of_rows_follows_a_drift_but_not_a_step(void **state)
     assert_int_equal(hf_audit_time_ms(0, now, ahead), ahead.ns / 1000000);
 }
 
+static void each_event_becomes_a_row_of_the_same_name(void **state)
+{
+    (void)state;
+    for (enum hf_event_kind kind = 0; hf_event_names[kind]; kind++) {
+        struct hf_event event = {.kind = kind};
+        struct hf_audit_row row;
+
+        hf_audit_row_of(&event, NOON_MS, &row);
+        assert_string_equal(hf_row_kind_names[row.kind], hf_event_names[kind]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -92,6 +104,7 @@ int main(void)
         cmocka_unit_test(a_widened_change_allows_for_the_error_on_both_sides),
         cmocka_unit_test(extreme_times_do_not_wrap_around),
         cmocka_unit_test(the_time_of_rows_follows_a_drift_but_not_a_step),
+        cmocka_unit_test(each_event_becomes_a_row_of_the_same_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

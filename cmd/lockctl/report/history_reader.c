@@ -116,13 +116,13 @@ static enum hf_event_kind end_of(const struct hf_audit_span *span)
 {
     if (span->kind == HF_SPAN_NOT_STARTED)
         return HF_EVENT_NOT_STARTED;
-    if (strcmp(span->end, "epoch") == 0)
+    if (span->end == HF_WHY_EPOCH)
         return HF_EVENT_OUTDATED;
-    if (strcmp(span->end, "forced") == 0)
+    if (span->end == HF_WHY_FORCED)
         return HF_EVENT_FORCED;
     if (span->force.approved_by[0])
         return HF_EVENT_REVOKED;
-    if (strcmp(span->end, "expired") == 0)
+    if (span->end == HF_WHY_EXPIRED)
         return span->token ? HF_EVENT_ENDED : HF_EVENT_WAIT_ENDED;
     return span->token ? HF_EVENT_RELEASED : HF_EVENT_LEFT;
 }
@@ -137,11 +137,10 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
                               .force = span->force,
                               .queued_ms = span->queued_ms};
 
-    history->has_gaps |= strcmp(span->end, "damaged") == 0;
+    history->has_gaps |= span->end == HF_WHY_DAMAGED;
     if (span->kind == HF_SPAN_GAP ||
         (span->kind == HF_SPAN_HOLD && !span->token) ||
-        strcmp(span->end, "granted") == 0 ||
-        strcmp(span->end, "taken-back") == 0 ||
+        span->end == HF_WHY_GRANTED || span->end == HF_WHY_TAKEN_BACK ||
         !is_asked_for(history, span->key))
         return;
     if (span->kind != HF_SPAN_WAIT)
@@ -149,9 +148,8 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     memcpy(run.info.key, span->key, sizeof(run.info.key));
     run.info.who.epoch =
         span->token ? hf_token_epoch(span->token) : span->epoch;
-    run.is_end_unknown = span->until_ms == INT64_MAX
-                             ? !is_current
-                             : strcmp(span->end, "unknown") == 0;
+    run.is_end_unknown =
+        span->until_ms == INT64_MAX ? !is_current : span->end == HF_WHY_UNKNOWN;
     run.has_ended = run.is_end_unknown || span->until_ms != INT64_MAX;
     /*
      * If the run has not ended, assume that its lease is valid. add_current
