@@ -848,11 +848,9 @@ struct hf_trail_out {
     /* `clock_steps` is how often the wall clock has jumped since the `from_ms`
      * of the input. A row that was written while the clock was behind has a
      * timestamp that is too early, and so may seem to lie before the requested
-     * period. To include those rows, the arbiter moves the start of the period
-     * back by as much as the clock may have been behind. The `from_ms` of this
-     * answer is that earlier start. */
+     * period. */
     uint32_t clock_steps;
-    int64_t from_ms;
+    int64_t from_ms; /* as in the input */
     /* The names of all clusters of the arbiter. Each cluster has its own
      * trail. */
     char clusters[HF_MAP_LIST_SIZE];

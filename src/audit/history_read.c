@@ -537,7 +537,7 @@ static void count_runs(struct page *page, struct hf_job_sum *job)
         "SELECT count(*), sum(state = 'failed'), sum(state = 'gave-up') FROM "
         "runs INDEXED BY unusual WHERE key = ? AND until_ms >= ? "
         "AND " IS_UNUSUAL,
-        "ti", job->key, page->out->from_ms);
+        "ti", job->key, page->in->from_ms);
 
     if (!hf_history_next(page->history, unusual))
         return;
@@ -547,35 +547,14 @@ static void count_runs(struct page *page, struct hf_job_sum *job)
                 (uint64_t)(SQL(page->history,
                                "SELECT count(*) FROM runs INDEXED BY by_time "
                                "WHERE key = ? AND until_ms >= ?",
-                               "ti", job->key, page->out->from_ms) -
+                               "ti", job->key, page->in->from_ms) -
                            sqlite3_column_int64(unusual, 0));
-}
-
-/* A later run whose outcome is unknown must not hide a failure. So if all runs
- * that were added to the page from index `first` on have an unknown outcome,
- * add the job's last failed run too. */
-static void add_last_failure(struct page *page, const struct hf_job_sum *job,
-                             size_t first)
-{
-    for (size_t i = first; i < page->out->run_count; i++) {
-        if (page->out->runs[i].state != HF_RUN_UNKNOWN)
-            return;
-    }
-    add_last_runs(
-        page, hf_history_query(
-                  page->history,
-                  "SELECT " RUN_COLUMNS ", ended_epoch, ended_revision FROM "
-                  "runs INDEXED BY unusual WHERE key = ? AND until_ms >= ? "
-                  "AND " IS_UNUSUAL " AND state = 'failed' ORDER BY "
-                  "ended_epoch DESC, ended_revision DESC LIMIT 1",
-                  "ti", job->key, page->out->from_ms));
 }
 
 static void add_job(struct page *page, const char key[HF_KEY_SIZE])
 {
     struct hf_trail_out *out = page->out;
     int64_t last = page->in->last;
-    size_t first = out->run_count;
     struct hf_job_sum *job;
 
     if (!HF_ARRAY_RESERVE(out->jobs, out->job_count, page->job_room)) {
@@ -589,8 +568,6 @@ static void add_job(struct page *page, const char key[HF_KEY_SIZE])
     count_runs(page, job);
     add_last_runs(page, hf_history_query(page->history, LAST_RUNS(HAS_RUN),
                                          "ti", key, last));
-    if (job->failures)
-        add_last_failure(page, job, first);
     add_last_runs(page,
                   hf_history_query(page->history,
                                    LAST_RUNS("ended_epoch = 0 AND state = "
@@ -642,20 +619,6 @@ static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
     "earliest_ms))"
 
 /*
- * Find the clock's first step at or after `from_ms`, and return the sum of the
- * absolute sizes, in ms, of that step and all later ones. Later steps are
- * chosen by row id, because a backward step may have a time before `from_ms`.
- */
-static int64_t steps_since(struct hf_history *history, int64_t from_ms)
-{
-    return SQL(history,
-               "SELECT total(abs(step_ms)) " FACTS " AND change = 'clock' AND "
-               "rowid >= (SELECT min(rowid) " FACTS
-               " AND change = 'clock' AND time_ms >= ?)",
-               "i", from_ms);
-}
-
-/*
  * Fill in the members of the answer that describe gaps and steps of the clock.
  */
 static void describe_coverage(struct page *page)
@@ -668,35 +631,25 @@ static void describe_coverage(struct page *page)
      * because the client already has that part of the trail. */
     const struct hf_audit_position *after =
         in->wants_runs || in->last ? &start : &in->after;
-    sqlite3_stmt *select = hf_history_query(
+    sqlite3_stmt *select;
+
+    out->from_ms = in->from_ms;
+    out->clock_steps = (uint32_t)SQL(
         history,
-        "SELECT count(*), min(earliest_ms) " FACTS " AND change = 'clock' AND "
+        "SELECT count(*) " FACTS " AND change = 'clock' AND "
         "(" POSITION("at") ") > (?1, ?2, ?3, ?4) AND time_ms >= ?5",
         "pi", after, in->from_ms);
-
-    /*
-     * If the clock has stepped, rows that were written in the requested period
-     * may have timestamps from before that period. So in that case set
-     * `out->from_ms` earlier than the start that the client asked for.
-     */
-    out->from_ms = in->from_ms;
-    if (hf_history_next(history, select))
-        out->clock_steps = (uint32_t)sqlite3_column_int64(select, 0);
-    if (out->clock_steps)
-        out->from_ms = MIN(in->from_ms, sqlite3_column_int64(select, 1));
-    if (out->clock_steps && in->last)
-        out->from_ms = MAX(out->from_ms - steps_since(history, in->from_ms), 1);
     out->began_ms = SQL(history,
                         "SELECT time_ms " FACTS " AND change = 'watching' "
                         "ORDER BY rowid LIMIT 1",
                         "");
-    out->missing_ms = SQL(
-        history,
-        "SELECT total(max(min(time_ms, ?6) - max(earliest_ms, ?5), 0) + "
-        "1) " FACTS " AND " IS_GAP
-        " AND (" POSITION("at") ") > (?1, ?2, ?3, ?4) "
-                                "AND time_ms >= ?5 AND earliest_ms <= ?6",
-        "pii", after, out->from_ms, in->until_ms ? in->until_ms : INT64_MAX);
+    out->missing_ms =
+        SQL(history,
+            "SELECT total(max(min(time_ms, ?6) - max(earliest_ms, ?5), 0) + "
+            "1) " FACTS " AND " IS_GAP
+            " AND (" POSITION("at") ") > (?1, ?2, ?3, ?4) "
+                                    "AND time_ms >= ?5 AND earliest_ms <= ?6",
+            "pii", after, in->from_ms, in->until_ms ? in->until_ms : INT64_MAX);
     select = hf_history_query(
         history, "SELECT at_epoch, at_revision, time_ms " FACTS " AND " IS_GAP,
         "");

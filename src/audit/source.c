@@ -53,6 +53,9 @@ struct reading {
     enum hf_row_kind gap;
     /* The store was restored, and we have not yet emitted the gap for that. */
     bool is_restore_due;
+    /* The epoch and revision at which the trail's last gap ended, as a token.
+     */
+    uint64_t gap_token;
 };
 
 static enum hf_err deliver_row(struct hf_source *source,
@@ -459,12 +462,18 @@ static bool request_current_revision(const struct hf_source *source,
     return is_known;
 }
 
+static bool may_lack_runs(const struct hf_request *page)
+{
+    return page->out.trail.missing_ms ||
+           (page->in.trail.from_ms && page->out.trail.clock_steps);
+}
+
 /*
  * Read the trails of the arbiter's other etcd clusters, because the keys may
  * have moved from one of those clusters. If the query has a window, the gaps of
  * each trail arrive as rows. If the query asks for summaries of jobs
- * (`source->last`), this function adds the length of the gaps to
- * `source->missing_ms`.
+ * (`source->last`), this function reports the gaps in
+ * `source->may_lack_runs`.
  */
 static enum hf_err read_other_trails(struct reading *reading,
                                      struct hf_transport *transport,
@@ -480,12 +489,12 @@ static enum hf_err read_other_trails(struct reading *reading,
         memset(&page.in, 0, sizeof(page.in));
         fill_trail_request(reading, &page);
         if (source->last && !request_current_revision(source, &page))
-            source->missing_ms++;
+            source->may_lack_runs = true;
         if (hf_call(source->sys, transport, &page, error))
             return error->code;
         if (source->last)
-            source->missing_ms +=
-                page.out.trail.missing_ms + !page.out.trail.is_current;
+            source->may_lack_runs |=
+                may_lack_runs(&page) || !page.out.trail.is_current;
         if (emit_pages(reading, transport, &page, error))
             return error->code;
     }
@@ -532,7 +541,6 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     const struct hf_trail_out *out = &page.out.trail;
     struct hf_transport *other, *asked;
     int64_t clock_offset_ms;
-    int64_t from_ms;
     enum hf_err err;
 
     memcpy(page.cluster, reading->epoch.cluster, sizeof(page.cluster));
@@ -564,11 +572,9 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     source->is_current =
         out->is_current && !source->away.code && !store->sealed;
     source->whole_ms = out->whole_ms;
-    source->missing_ms = out->missing_ms;
-    source->gap_ms = out->gap_ms;
-    source->gap_token = out->gap_token;
+    source->may_lack_runs = may_lack_runs(&page);
+    reading->gap_token = out->gap_token;
     source->began_ms = out->began_ms;
-    from_ms = out->from_ms;
     /*
      * Read the trails of the other clusters only if this cluster's trail has
      * rows. An empty trail does not even have a row that marks a gap. So the
@@ -581,8 +587,6 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     if (!err)
         err = emit_pages(reading, asked, &page, error);
     merge_summaries(source);
-    if (!source->window)
-        source->from_ms = from_ms;
     hf_request_clear(&page);
     if (other)
         other->ops->close(other);
@@ -725,7 +729,7 @@ static enum hf_err emit_current_hold(struct reading *reading,
      * began after the window.
      */
     if (hf_supports(reading->source->transport, HF_FEATURE_TRAIL) &&
-        info->token > reading->source->gap_token)
+        info->token > reading->gap_token)
         row.who.since_wall_ms = row.time_ms;
     return emit_row(reading->source, &row, error);
 }

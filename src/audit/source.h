@@ -61,8 +61,8 @@ struct hf_source {
      * 0, the trail returns a summary of each key and that many of its last
      * runs, instead of changes.
      *
-     * A wrong clock can make recent runs look older than `from_ms`, so the
-     * reader lowers `from_ms` by the possible error.
+     * If the arbiter's clock is behind ours, the reader lowers `from_ms` by the
+     * difference.
      */
     int64_t from_ms;
     uint32_t last;
@@ -72,11 +72,11 @@ struct hf_source {
     struct hf_error away;
     bool is_unused;  /* the store has no epoch yet */
     bool is_current; /* the rows reach to the present */
-    /* This member and the next five come from an arbiter's trail. */
-    bool hides;         /* some matching keys are hidden from this client */
-    int64_t missing_ms; /* how much of the requested period lies in gaps */
-    int64_t gap_ms;     /* when the last gap ended; 0 if there is none */
-    uint64_t gap_token; /* the epoch and revision of that end, as a token */
+    /* This member and the next three come from an arbiter's trail. */
+    bool hides; /* some matching keys are hidden from this client */
+    /* The requested period has a gap, or the clock has stepped since `from_ms`,
+     * so that recent runs may look older than that. */
+    bool may_lack_runs;
     int64_t began_ms; /* the first row's time; also set by the embedded store */
     int64_t whole_ms; /* the trail is complete up to this time; 0 if unknown */
     /* How far our clock and the arbiter's differ; 0 if by a second or less. */

@@ -514,6 +514,10 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     rm "$D/behind"
     within 60 eval 'lockaudit export | grep "step_ms.:[45]"'
     exits 1 't/n/k: its last run failed' lockctl jobs --check
+    exits 0 'runs may be missing' lockctl jobs
+    exits 0 'runs may be missing' lockctl history --since=1h
+    exits 0 'exit 1' lockctl history
+    [[ $output != *missing* ]]
 }
 
 @test "a clock that was wrong until the arbiter restarted names no wrong holder" {

@@ -72,7 +72,12 @@ int history_compare_jobs(const struct history_run *a,
     return order ? order : (a->owner > b->owner) - (a->owner < b->owner);
 }
 
-uint64_t history_token(const struct history_run *run)
+/*
+ * Returns the token by which a run is ordered; unlike times, tokens do not
+ * depend on clocks. A run whose command could not start has no token, so we
+ * compute the token that a grant at the revision of its record would have had.
+ */
+static uint64_t token_of(const struct history_run *run)
 {
     uint64_t token = run->info.token;
 
@@ -83,8 +88,7 @@ uint64_t history_token(const struct history_run *run)
 
 static int by_token(const struct history_run *a, const struct history_run *b)
 {
-    return (history_token(a) > history_token(b)) -
-           (history_token(a) < history_token(b));
+    return (token_of(a) > token_of(b)) - (token_of(a) < token_of(b));
 }
 
 static int by_job_and_token(const void *a, const void *b)
@@ -202,9 +206,8 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
     history->sums = source.jobs;
     history->sum_count = source.job_count;
     history->first_ms = source.is_unused ? 0 : source.began_ms;
-    history->gap_ms = source.is_current ? source.gap_ms : INT64_MAX;
     history->from_ms = source.from_ms;
-    history->has_gaps |= source.missing_ms || !source.is_current;
+    history->has_gaps |= source.may_lack_runs || !source.is_current;
     hf_spans_clear(&spans);
     return err;
 }
@@ -219,7 +222,8 @@ void history_note_gaps(const struct history *history)
 {
     if (history->has_gaps)
         lockctl_note("runs may be missing: the arbiter's trail does not cover "
-                     "all of this time; lockaudit who --since shows the gaps");
+                     "all of this time, or its clock has stepped; "
+                     "lockaudit who --since shows the gaps");
 }
 
 /*
@@ -328,7 +332,7 @@ static enum hf_err sort_runs(struct history *history, struct hf_error *error)
         const struct history_run *before = i ? &runs[i - 1] : NULL;
 
         runs[i].order_ms = runs[i].info.who.since_wall_ms;
-        if (before && history_token(before) && by_token(before, &runs[i]) < 0 &&
+        if (before && token_of(before) && by_token(before, &runs[i]) < 0 &&
             history_compare_jobs(before, &runs[i]) == 0)
             runs[i].order_ms = MAX(runs[i].order_ms, before->order_ms);
     }
@@ -364,7 +368,6 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
         err = hf_call(&ctl->sys, ctl->transport, &list, error);
     for (size_t i = 0; i < list.out.records.info_count; i++)
         add_current(history, &list.out.records.infos[i]);
-    history->more = list.out.records.more;
     hf_request_clear(&list);
     if (!err)
         err = add_revocations(ctl, history, error);

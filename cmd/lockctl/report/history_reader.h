@@ -80,7 +80,7 @@ struct history {
      * lockrun --slots uses. */
     bool with_slots;
     /* Runs that ended before this time may be left out; 0 asks for all runs.
-     * history_read lowers the value if the arbiter's clock is or was behind. */
+     * history_read lowers the value if the arbiter's clock is behind. */
     int64_t from_ms;
     /*
      * Allows an arbiter to return only the last run of each key. The arbiter
@@ -93,12 +93,11 @@ struct history {
     struct history_runs runs;
     struct history_jobs jobs; /* only `lockctl jobs` fills this */
     int64_t first_ms;         /* when the history begins, or 0 if it is empty */
-    /* Runs before this time may be missing because of a gap. */
-    int64_t gap_ms;
-    bool lacks_store; /* The store of another user could not be read. */
-    /* The history has a gap since `from_ms`, or does not reach the present. */
+    bool lacks_store;         /* The store of another user could not be read. */
+    /* The history has a gap or a step of the clock since `from_ms`, or does not
+     * reach the present. */
     bool has_gaps;
-    bool more;   /* There were too many keys to read the last run of each. */
+    bool more;   /* `lockctl ls` could not read all records. */
     bool failed; /* out of memory */
 };
 
@@ -133,13 +132,7 @@ void history_clear(struct history *history);
  * store. */
 int history_compare_jobs(const struct history_run *a,
                          const struct history_run *b);
-/*
- * Returns the token by which a run is ordered; unlike times, tokens do not
- * depend on clocks. A run whose command could not start has no token, so we
- * compute the token that a grant at the revision of its record would have had.
- */
-uint64_t history_token(const struct history_run *run);
-/* Sorts the runs by their job, and the runs of a job by history_token. */
+/* Sorts the runs by their job, and the runs of a job by their tokens. */
 void history_sort_by_job(struct history_runs *runs);
 /* Whether the run may have ended at or after `ms`, in ms since 1970. This goes
  * by the later of `ended_ms` and `latest_ms`. */
