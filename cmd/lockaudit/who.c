@@ -92,11 +92,11 @@ static void add_text(const struct question *question,
                             "not known for certain: the clocks of this machine "
                             "and the arbiter differ by %" PRId64 " s\n",
                             question->source.skew_ms / 1000);
-    if (verdict == HF_WHO_UNKNOWN && question->source.clock_error_ms)
+    if (verdict == HF_WHO_UNKNOWN && question->source.stepped_ms)
         (void)hf_buf_printf(out,
                             "not known for certain: the arbiter's clock has "
                             "stepped by %" PRId64 " s since\n",
-                            question->source.clock_error_ms / 1000);
+                            question->source.stepped_ms / 1000);
 }
 
 static void add_json(const struct question *question,

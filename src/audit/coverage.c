@@ -42,7 +42,6 @@ struct hf_covered_store {
 struct hf_coverage_break {
     size_t store;
     struct hf_audit_position at;
-    char cluster[HF_CLUSTER_NAME_SIZE];
     int64_t since_ms;
     int64_t until_ms;
     bool is_clock;
@@ -104,7 +103,6 @@ static void add_break(struct hf_coverage *coverage,
                                      .resumed_ms = store->resumed_ms,
                                      .has_hold = store->has_hold};
 
-    memcpy(item.cluster, row->cluster, sizeof(item.cluster));
     if (HF_ARRAY_RESERVE(coverage->breaks, coverage->break_count,
                          coverage->break_room))
         coverage->breaks[coverage->break_count++] = item;
@@ -322,60 +320,20 @@ bool hf_coverage_gap_of(const struct hf_coverage *coverage,
     return later != NULL;
 }
 
-static bool is_step_of_same_clock(const struct hf_coverage_break *item,
-                                  const struct hf_coverage_break *step)
+int64_t hf_coverage_steps_since(const struct hf_coverage *coverage,
+                                int64_t time_ms)
 {
-    return item->is_clock && strcmp(item->cluster, step->cluster) == 0;
-}
+    int64_t sum_ms = 0;
 
-static bool touches(const struct hf_time_range *window, int64_t first_ms,
-                    int64_t last_ms)
-{
-    return first_ms <= window->last_ms && last_ms >= window->first_ms;
-}
-
-/*
- * Return by how many ms the clock was wrong in the period between the previous
- * step (jump) of the clock and `step`. The clock's newest setting is taken to
- * be right, so the error is the sum of `step` and all later steps.
- *
- * The error is returned only if the queried time range, `window`, overlaps that
- * period. Both versions of the period count: the times that the clock showed,
- * and those times corrected by the error. Otherwise the result is 0.
- */
-static int64_t error_before(const struct hf_coverage *coverage,
-                            const struct hf_coverage_break *step,
-                            const struct hf_time_range *window)
-{
-    int64_t last_ms = step->until_ms - MAX(step->step_ms, 0);
-    int64_t first_ms = 0;
-    int64_t error_ms = 0;
-
-    for (size_t i = 0; i < coverage->break_count; i++) {
+    /* Begin with the newest step, because the time of each step is itself
+     * uncertain by the sum of the later ones. */
+    for (size_t i = coverage->break_count; i-- > 0;) {
         const struct hf_coverage_break *item = &coverage->breaks[i];
 
-        if (is_step_of_same_clock(item, step) && item < step)
-            first_ms = item->until_ms + MIN(item->step_ms, 0);
-        else if (is_step_of_same_clock(item, step))
-            error_ms += item->step_ms;
+        if (item->is_clock && hf_sum_ns(item->until_ms, sum_ms) >= time_ms)
+            sum_ms = hf_sum_ns(sum_ms, llabs(MAX(item->step_ms, -INT64_MAX)));
     }
-    if (touches(window, first_ms, last_ms) ||
-        touches(window, first_ms + error_ms, last_ms + error_ms))
-        return llabs(error_ms);
-    return 0;
-}
-
-int64_t hf_coverage_clock_error(const struct hf_coverage *coverage,
-                                const struct hf_time_range *window)
-{
-    int64_t most_ms = 0;
-
-    for (size_t i = 0; i < coverage->break_count; i++) {
-        if (coverage->breaks[i].is_clock)
-            most_ms = MAX(most_ms,
-                          error_before(coverage, &coverage->breaks[i], window));
-    }
-    return most_ms > HF_AUDIT_SKEW_MS ? most_ms : 0;
+    return sum_ms;
 }
 
 void hf_coverage_clear(struct hf_coverage *coverage)

@@ -79,13 +79,12 @@ bool hf_coverage_gap_of(const struct hf_coverage *coverage,
                         const struct hf_audit_position *at,
                         struct hf_time_range *gap);
 /*
- * Return by how many ms the recorded times in this window may be wrong, or 0 if
- * by no more than a second. A step of a clock does not show whether the old or
- * the new setting was right. This function assumes that the newest setting is
- * right, and compares the earlier settings with it.
+ * Return the total size, in ms, of the clock's steps that may have happened at
+ * or after `time_ms`. Steps in both directions add up. The clock was then at
+ * most that far from its newest setting.
  */
-int64_t hf_coverage_clock_error(const struct hf_coverage *coverage,
-                                const struct hf_time_range *window);
+int64_t hf_coverage_steps_since(const struct hf_coverage *coverage,
+                                int64_t time_ms);
 /* Free everything, and zero the struct. */
 void hf_coverage_clear(struct hf_coverage *coverage);
 

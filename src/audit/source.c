@@ -383,7 +383,8 @@ static void fill_trail_request(const struct reading *reading,
      */
     page->in.trail.wants_runs = source->spans && !reading->sink;
     if (source->window && !reading->sink) {
-        page->in.trail.from_ms = source->window->first_ms - HF_AUDIT_SKEW_MS;
+        page->in.trail.from_ms =
+            MAX(source->window->first_ms - HF_AUDIT_SKEW_MS, 0);
         page->in.trail.until_ms = source->is_now ? 0 : source->window->last_ms;
     }
 }
@@ -868,21 +869,21 @@ enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error)
     if (read_once(source, error))
         return error->code;
     /*
-     * Widen the window by the clock's error and read again, until the error
-     * stops growing: a wider window may include times at which the clock was
-     * further off.
+     * Widen the window by the steps of the clock, and read again. That is
+     * repeated only if the second reading has found further steps.
      */
     for (;;) {
-        int64_t error_ms =
-            hf_coverage_clock_error(&spans->coverage, &spans->window);
+        int64_t stepped_ms = hf_coverage_steps_since(
+            &spans->coverage, asked.first_ms - source->skew_ms);
+        int64_t margin_ms = hf_sum_ns(stepped_ms, HF_AUDIT_SKEW_MS);
 
-        if (error_ms <= source->clock_error_ms)
+        if (stepped_ms <= source->stepped_ms)
             return HF_ERR_OK;
-        source->clock_error_ms = error_ms;
+        source->stepped_ms = stepped_ms;
         source->skew_ms = 0;
         hf_spans_clear(spans);
-        spans->window.first_ms = asked.first_ms - error_ms - HF_AUDIT_SKEW_MS;
-        spans->window.last_ms = asked.last_ms + error_ms + HF_AUDIT_SKEW_MS;
+        spans->window.first_ms = MAX(hf_sum_ns(asked.first_ms, -margin_ms), 0);
+        spans->window.last_ms = hf_sum_ns(asked.last_ms, margin_ms);
         if (read_once(source, error))
             return error->code;
     }

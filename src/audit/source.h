@@ -51,8 +51,8 @@ struct hf_source {
     struct hf_time_range *window;
     bool is_now;
     /*
-     * If a later step of the arbiter's clock shows that the clock was wrong
-     * during the window, widen the window by `clock_error_ms` too.
+     * If the arbiter's clock has stepped since the window began, widen the
+     * window by `stepped_ms` too.
      */
     bool needs_certainty;
     /*
@@ -82,10 +82,10 @@ struct hf_source {
     /* How far our clock and the arbiter's differ; 0 if by a second or less. */
     int64_t skew_ms;
     /*
-     * How wrong the arbiter's clock was during the window, or 0; set only with
-     * `needs_certainty`.
+     * How far the arbiter's clock has stepped since the window began, or 0; set
+     * only with `needs_certainty`.
      */
-    int64_t clock_error_ms;
+    int64_t stepped_ms;
     struct hf_job_sum *jobs; /* if `last` is set; the caller frees them */
     size_t job_count;
     size_t job_room;

@@ -43,7 +43,7 @@ enum hf_who_answer hf_who_decide(const struct hf_source *source)
 {
     const struct hf_spans *spans = source->spans;
     enum hf_who_answer verdict = HF_WHO_FREE;
-    bool is_widened = source->skew_ms || source->clock_error_ms;
+    bool is_widened = source->skew_ms || source->stepped_ms;
     bool has_gap = false;
     bool has_jumped = false;
 

@@ -159,6 +159,20 @@ on_a_store() {
     at 02:13 2 'a clock has jumped'
 }
 
+@test "who cannot tell if a change is nearer than the clock has stepped since" {
+    story '01:00 watching' '02:00 granted 1' '03:00 released 1' \
+        '05:10 clock earliest_ms=05:00 step_ms=600000' '06:00 granted 2' '07:00 released 2' \
+        '08:05 clock earliest_ms=08:00 step_ms=-300000' '09:00 granted 3' '10:00 released 3'
+    at 02:30 0 'token  1'
+    at 03:12 2 'stepped by 900 s'
+    at 04:00 1 nobody
+    at 05:05 2 'a clock has jumped'
+    at 05:13 2 'stepped by 900 s'
+    at 06:03 2 'stepped by 300 s'
+    at 06:07 0 'token  2'
+    at 09:01 0 'token  3'
+}
+
 @test "a hold does not outlast a store that was deleted" {
     export HOLDFAST_STORE=$D/one.db HOLDFAST_AUDIT=$D/trail
     lockrun --key k -- lockaudit tail --once

@@ -31,8 +31,11 @@ def row_of(time, change, token=None, *more):
     if token:
         row.update(key="t/n/k", token=token, host="db" + token, program="job", pid=7,
                    since_ms=starts.setdefault(token, ms(time)))
+    if change == "clock":
+        row.update(step_ms=0)
     for name, value in (member.split("=") for member in more):
-        row[name] = ms(value) if name.endswith("_ms") else type(row.get(name, ""))(value)
+        is_time = name.endswith("_ms") and name != "step_ms"
+        row[name] = ms(value) if is_time else type(row.get(name, ""))(value)
     return row
 
 
