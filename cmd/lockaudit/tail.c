@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "audit/first_page.h"
 #include "audit/follow.h"
 #include "base/file.h"
 #include "client/call.h"

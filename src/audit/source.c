@@ -17,8 +17,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "audit/first_page.h"
 #include "base/array.h"
-#include "client/arbiters.h"
 #include "client/call.h"
 
 enum { PAGE_ROWS = 8192 };
@@ -190,149 +190,6 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
 }
 
 /* ---- the trail of an arbiter --------------------------------------------- */
-
-/*
- * Send a TRAIL request, and set *clock_offset_ms as hf_trail_first_page does.
- * If the two clocks agree, the arbiter's `now_ms` lies between the times at
- * which we sent the request and received the answer. The offset is how far
- * `now_ms` lies outside of that interval.
- */
-static enum hf_err call_trail(struct hf_sys *sys,
-                              struct hf_transport *transport,
-                              struct hf_request *page, int64_t *clock_offset_ms,
-                              struct hf_error *error)
-{
-    int64_t sent_ms = sys->wall(sys).ns / 1000000;
-    enum hf_err err = hf_call(sys, transport, page, error);
-    int64_t received_ms = sys->wall(sys).ns / 1000000;
-
-    *clock_offset_ms = 0;
-    if (err)
-        return err;
-    if (page->out.trail.now_ms > received_ms)
-        *clock_offset_ms = page->out.trail.now_ms - received_ms;
-    else if (page->out.trail.now_ms < sent_ms)
-        *clock_offset_ms = MAX(page->out.trail.now_ms, 0) - sent_ms;
-    return HF_ERR_OK;
-}
-
-/*
- * Return whether the arbiter read this change too late to confirm its time (see
- * api/row.h), and the change may have happened in the requested period.
- */
-static bool is_unconfirmed_in(const struct hf_audit_row *row,
-                              const struct hf_trail_in *in)
-{
-    return hf_audit_row_is_unconfirmed(row) && row->seen_ms >= in->from_ms &&
-           (!in->until_ms || row->earliest_ms <= in->until_ms);
-}
-
-/*
- * Count the unconfirmed changes in a page: those whose times the arbiter could
- * not confirm. The count is used to choose between the trails of several
- * arbiters.
- *
- * If the page has rows rather than runs, all rows after the first unconfirmed
- * row count as well. This favours the trail whose first unconfirmed row comes
- * latest, which is the trail that `lockaudit tail` can follow furthest.
- */
-static size_t count_unconfirmed(const struct hf_request *page)
-{
-    const struct hf_trail_out *out = &page->out.trail;
-    size_t count = 0;
-
-    for (size_t i = 0; i < out->row_count; i++)
-        count += count || is_unconfirmed_in(&out->rows[i], &page->in.trail);
-    for (size_t i = 0; i < out->run_count; i++) {
-        for (enum hf_run_step step = 0; step < HF_RUN_STEPS; step++) {
-            struct hf_audit_row row;
-
-            count += hf_run_change(&out->runs[i], step, &row) &&
-                     is_unconfirmed_in(&row, &page->in.trail);
-        }
-    }
-    return count;
-}
-
-/*
- * The defects of an arbiter's answer to a TRAIL request. All members are zero
- * if the answer has no defect.
- */
-struct defects {
-    /*
-     * A score: roughly how many ms the trail lacks, plus 1 for each step of the
-     * arbiter's clock. If that clock differs from ours by more than
-     * HF_AUDIT_SKEW_MS, the difference is added too.
-     */
-    int64_t lack_ms;
-    size_t unconfirmed; /* how many changes have unconfirmed times */
-};
-
-static struct defects defects_of(const struct hf_request *page,
-                                 int64_t clock_offset_ms)
-{
-    const struct hf_trail_out *out = &page->out.trail;
-    int64_t skew_ms = llabs(clock_offset_ms);
-    int64_t lack_ms = out->missing_ms;
-
-    if (!out->is_current)
-        lack_ms = hf_sum_ns(lack_ms + 1, MAX(out->now_ms - out->whole_ms, 0));
-    if (skew_ms <= HF_AUDIT_SKEW_MS)
-        skew_ms = 0;
-    return (struct defects){hf_sum_ns(lack_ms, out->clock_steps + skew_ms),
-                            count_unconfirmed(page)};
-}
-
-/*
- * Return whether `a` has fewer defects than `b`. Missing time or a wrong clock
- * is worse than any number of unconfirmed changes.
- */
-static bool is_better(struct defects a, struct defects b)
-{
-    if (a.lack_ms != b.lack_ms)
-        return a.lack_ms < b.lack_ms;
-    return a.unconfirmed < b.unconfirmed;
-}
-
-enum hf_err
-hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
-                    struct hf_request *page, struct hf_transport **other,
-                    int64_t *clock_offset_ms, struct hf_error *error)
-{
-    size_t count = hf_arbiters_count(transport);
-    enum hf_err err = call_trail(sys, transport, page, clock_offset_ms, error);
-    const struct defects none = {0, 0};
-    struct defects best = err ? none : defects_of(page, *clock_offset_ms);
-
-    *other = NULL;
-    for (size_t i = 0; is_better(none, best) && count > 1 && i < count; i++) {
-        struct hf_request candidate = *page;
-        struct hf_transport *candidate_transport;
-        struct hf_error ignored;
-        int64_t offset_ms;
-
-        memset(&candidate.out, 0, sizeof(candidate.out));
-        if (hf_arbiters_open(sys, transport, i, &candidate_transport, &ignored))
-            continue;
-        if (!call_trail(sys, candidate_transport, &candidate, &offset_ms,
-                        &ignored) &&
-            is_better(defects_of(&candidate, offset_ms), best)) {
-            struct hf_transport *worse = *other;
-            struct hf_request swapped = *page;
-
-            *page = candidate;
-            *clock_offset_ms = offset_ms;
-            best = defects_of(page, offset_ms);
-            candidate = swapped;
-            *other = candidate_transport;
-            candidate_transport = worse;
-        }
-        hf_request_clear(&candidate);
-        if (candidate_transport)
-            candidate_transport->ops->close(candidate_transport);
-    }
-    return err;
-}
 
 /*
  * Adjust the requested times to the arbiter's clock, which the trail uses.

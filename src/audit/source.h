@@ -99,22 +99,4 @@ struct hf_source {
  */
 enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 
-/*
- * Like hf_call, for the first page of a TRAIL request. An answer has a defect
- * if the arbiter's trail has gaps, has changes that were read too late to
- * confirm their times, or is behind the store. It also has a defect if the
- * arbiter's clock has stepped or differs from ours. If the first answer has a
- * defect, the arbiters are asked in turn until an answer has none. The best
- * answer is used. If *other is not NULL afterwards, it is the transport to the
- * arbiter that gave this answer: ask it for the next pages, and then close it.
- *
- * *clock_offset_ms is set to the smallest difference between that arbiter's
- * clock and ours that the timing of the answer allows. It is negative if the
- * arbiter's clock is behind.
- */
-enum hf_err
-hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
-                    struct hf_request *page, struct hf_transport **other,
-                    int64_t *clock_offset_ms, struct hf_error *error);
-
 #endif
