@@ -88,8 +88,8 @@ trail_is() {
     take pay/n/k '"class":"pay"'
     exits 77 reserved as nobody lockaudit who pay/n/k
     exits 2 'reserved for others' as nobody lockaudit who pay/
-    exits 0 '"key":"pay/n/k"' lockctl jobs --json
     for query in '' '?last=1'; do
+        within 60 prints '"key":"pay/n/k"' ask GET "/v1/trail$query"
         as nobody curl -fsS --unix-socket "$socket" "http://arbiter/v1/trail$query" >"$D/seen"
         lacks "$D/seen" pay/
     done
@@ -334,7 +334,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     # The hold that was running at the restore is shown, with an unknown end.
     exits 0 '"state":"unknown"' lockctl history t/n/b --json
     exits 0 '"state":"released"' lockctl history t/n/a --json
-    exits 0 '"runs":1,"failures":0' lockctl jobs t/n/a --json
+    exits 0 '"runs":1,"failures":0' answers 200 GET '/v1/trail?prefix=t/n/a&last=1'
 }
 
 @test "tail and watch handle a revision with more changes than fit into one answer" {

@@ -599,6 +599,24 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     lockaudit export --sink="$D/sink" | lockaudit check - | grep 'holds 1, keys 1, gaps 0'
 }
 
+@test "if all trails have a gap, a sink is filled from the one that misses least" {
+    local during
+    make_certificate
+    begin
+    cycle t/n/k
+    arbiter_stop
+    ctl compact --physical "$(revision)"
+    on_https old
+    settle
+    during=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    cycle t/n/other
+    settle
+    ctl compact --physical "$(revision)"
+    socket=$D/second on_https new
+    from_afar lockaudit tail --once --sink="$D/sink"
+    exits 0 'held by' lockaudit who t/n/k --at "$during" --sink="$D/sink"
+}
+
 @test "without its trail an arbiter still knows how each job is doing" {
     cluster c
     on_etcd() { arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
