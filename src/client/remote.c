@@ -134,6 +134,8 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
         /* Even a read may have to wait here, because it is the first request of
          * a job, and all hosts begin their handshakes in the same second. */
         plan.hedge_after = HEDGE_WRITE;
+        /* A release must reach a third arbiter before its lease has ended. */
+        plan.is_urgent = request->kind == HF_REQUEST_RELEASE;
         break;
     case HF_RETRIES_LEASE:
         if (!request->needed_by.ns)
