@@ -99,6 +99,15 @@ is_silent() {
     says '"last_success":"' lockctl jobs --json
 }
 
+@test "a check under lockrun does not report its own last failure" {
+    run lockrun --key t/k -- false
+    run lockrun -c 'lockctl jobs --check'
+    [ "$status" = 1 ]
+    lockrun --key t/k -- true
+    lockrun -c 'lockctl jobs --check'
+    is_silent
+}
+
 @test "--check is not silent if it knows no job" {
     reports 'no job is known'
 }

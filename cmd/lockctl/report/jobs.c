@@ -62,6 +62,15 @@ static bool wants_only_problems(const struct lockctl *ctl)
     return ctl->options.is_check || ctl->options.is_failed;
 }
 
+/* A check that runs under lockrun fails whenever it reports something. If it
+ * then reported that failure too, it would never succeed again. */
+static bool is_own_check(const struct lockctl *ctl, const char *key)
+{
+    const char *own = getenv("LOCK_KEY");
+
+    return ctl->options.is_check && own && strcmp(own, key) == 0;
+}
+
 /* Adds the jobs of all pages to `history`, and sets *summary. */
 static enum hf_err read_pages(struct lockctl *ctl, struct history *history,
                               struct hf_jobs_out *summary,
@@ -81,7 +90,9 @@ static enum hf_err read_pages(struct lockctl *ctl, struct history *history,
         if (!list.in.jobs.after[0])
             *summary = *page;
         for (size_t i = 0; !err && i < page->count; i++) {
-            history_add_job(history, &page->items[i], 0);
+            if (history->is_whole ||
+                !is_own_check(ctl, page->items[i].last.key))
+                history_add_job(history, &page->items[i], 0);
             memcpy(list.in.jobs.after, page->items[i].last.key, HF_KEY_SIZE);
         }
         more = !err && page->more && page->count && !history->failed;
