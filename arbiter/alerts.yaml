@@ -28,8 +28,11 @@ groups:
       summary: The check "{{ $labels.check }}" of the lock service fails.
       description: Run lockctl doctor on a host, which gives the cause and the next step.
   - alert: HoldfastCheckWarns
-    expr: max without (instance) (holdfast_check) == 1
-    for: 5m
+    # This also covers a check that alternates between a warning and a failure.
+    expr: |
+      max without (instance) (holdfast_check) >= 1
+        unless on (job, check, cluster) ALERTS{severity="critical",alertstate="firing"}
+    for: 3m
     labels: {severity: warning}
     annotations:
       summary: The check "{{ $labels.check }}" of the lock service gives a warning.
@@ -77,16 +80,16 @@ groups:
   # Every arbiter reports every job, and the next run may fail on another host. Neither is a
   # new alert, so those labels are dropped.
   - alert: HoldfastJobFailed
-    expr: max without (instance, cluster, state, host, cause) (holdfast_job_failures{state!="overdue"})
+    expr: max without (instance, cluster, state, host, program, cause) (holdfast_job_failures{state!="overdue"})
     labels: {severity: warning}
     annotations:
       summary: >-
         {{ $labels.key }} has failed
         {{- with printf "holdfast_job_failures{key=%q,host!=''}" $labels.key | query }}
-        on {{ first . | label "host" }} ({{ first . | label "cause" }}){{ end }}.
+        on {{ first . | label "host" }} ({{ first . | label "program" }}: {{ first . | label "cause" }}){{ end }}.
       description: 'Failures in a row: {{ $value }}. See lockctl jobs; lockctl forget retires a job.'
   - alert: HoldfastJobOverdue
-    expr: max without (instance, cluster, state, host, cause) (holdfast_job_failures{state="overdue"})
+    expr: max without (instance, cluster, state, host, program, cause) (holdfast_job_failures{state="overdue"})
     for: 2m
     labels: {severity: warning}
     annotations:
@@ -95,7 +98,7 @@ groups:
   - alert: HoldfastManyJobsFailed
     expr: |
       max without (instance) (sum without (state) (holdfast_jobs{state=~"failed|lost|overdue"})
-        > count without (key, state, host, cause) (holdfast_job_failures))
+        > count without (key, state, host, program, cause) (holdfast_job_failures))
     labels: {severity: critical}
     annotations:
       summary: '{{ $value }} jobs have problems, which is too many for an alert about each.'

@@ -212,9 +212,11 @@ static void reload(struct daemon *daemon, const struct arbiter_notify *notify)
                       &error);
     for (size_t i = 0; daemon->is_on_etcd && i < daemon->store_count; i++) {
         struct hf_store *store = daemon->stores[i].store;
+        bool has_other_failed = i > 0 && daemon->has_reload_failed[RELOAD_ETCD];
 
         report_reload(daemon, RELOAD_ETCD,
                       arbiter_cluster_reload(store, &error), &error);
+        daemon->has_reload_failed[RELOAD_ETCD] |= has_other_failed;
     }
     if (changed)
         arbiter_log(ARBITER_WARNING,

@@ -11,8 +11,8 @@
 enum {
     SPACE_PERCENT = 60, /* new locks are refused at 80 % */
     /* etcd keeps old revisions for five minutes, so a trail that lags by more
-     * than that loses changes. */
-    TRAIL_LATE_S = 120,
+     * than that loses changes. The alert takes three of them. */
+    TRAIL_LATE_S = 60,
     JOB_POLL_FAILURES_MAX = 5
 };
 
@@ -198,17 +198,18 @@ static void check_jobs(const struct shard *shard, struct hf_health *health)
     const char *cluster = shard->config.name;
 
     if (shard->jobs.failures > JOB_POLL_FAILURES_MAX)
-        hf_health_add(health, "jobs", cluster, HF_CHECK_WARNING,
+        hf_health_add(health, "records", cluster, HF_CHECK_WARNING,
                       "lockctl jobs says why",
                       "the jobs cannot be read, so their alerts are outdated");
     else if (shard->jobs.problems.has_unrecorded)
         hf_health_add(
-            health, "jobs", cluster, HF_CHECK_WARNING,
+            health, "records", cluster, HF_CHECK_WARNING,
             "see the arbiter's log, and its option --identity-records",
             "within the last day a job ran without a record, so its failure "
             "would go unnoticed");
     else
-        hf_health_add(health, "jobs", cluster, HF_CHECK_OK, "", "all recorded");
+        hf_health_add(health, "records", cluster, HF_CHECK_OK, "",
+                      "all jobs are recorded");
 }
 
 static void check_limits(const struct arbiter_node *node,

@@ -36,15 +36,17 @@ static bool is_reserved(const struct hf_core_classes *classes, const char *key)
     return false;
 }
 
-/* A client chooses its host name, and one bad label would fail the scrape. */
-static void print_host(const char *host, struct hf_buf *to)
+/* A client chooses the value, and one bad label would fail the scrape. */
+static void print_label(const char *name, const char *value, struct hf_buf *to)
 {
-    for (; *host; host++) {
+    (void)hf_buf_printf(to, ",%s=\"", name);
+    for (; *value; value++) {
         bool is_plain =
-            *host >= ' ' && *host <= '~' && *host != '"' && *host != '\\';
+            *value >= ' ' && *value <= '~' && *value != '"' && *value != '\\';
 
-        (void)hf_buf_add(to, is_plain ? host : "?", 1);
+        (void)hf_buf_add(to, is_plain ? value : "?", 1);
     }
+    (void)hf_buf_add_str(to, "\"");
 }
 
 /* Any client may read the metrics, but a reserved key is confidential. So such
@@ -59,11 +61,10 @@ static void print_labels(const struct hf_core_classes *classes,
                             job->alias, state);
         return;
     }
-    (void)hf_buf_printf(to, "key=\"%s\",state=\"%s\",cause=\"%s\",host=\"",
-                        job->last.key, state,
-                        job->failures ? job->cause.text : "");
-    print_host(hf_holder_where(&job->last.who), to);
-    (void)hf_buf_add_str(to, "\"");
+    (void)hf_buf_printf(to, "key=\"%s\",state=\"%s\"", job->last.key, state);
+    print_label("cause", job->failures ? job->cause.text : "", to);
+    print_label("host", hf_holder_where(&job->last.who), to);
+    print_label("program", job->last.who.program, to);
 }
 
 void job_metrics_print_problems(const struct shard_list *shards,

@@ -13,6 +13,7 @@ tests:
   - {series: 'holdfast_check{check="members",instance="c"}', values: 0x5 2 2 0x12 2x20}
   - {series: 'holdfast_check{check="arbiters",instance="b"}', values: 0x5 1 1 0x12 1x20}
   - {series: 'holdfast_check{check="arbiters",instance="c"}', values: 0x40}
+  - {series: 'holdfast_check{check="space",instance="c"}', values: 0x34 1 2 1 2 1 2}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
   - eval_time: 40m
@@ -21,7 +22,7 @@ tests:
     - {labels: '{alertname="HoldfastUnavailable"}', value: 1}
     - {labels: '{alertname="HoldfastArbiterDown"}', value: 1}
     - {labels: '{alertname="HoldfastCheckFailed"}', value: 1}
-    - {labels: '{alertname="HoldfastCheckWarns"}', value: 1}
+    - {labels: '{alertname="HoldfastCheckWarns"}', value: 2}
 - name: a burst is no alert, but a lasting overload is
   interval: 1m
   input_series:
@@ -128,8 +129,8 @@ tests:
   interval: 1m
   input_series:
   - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
-  - {series: 'holdfast_job_failures{key="t/k",state="failed",host="web1",cause="exit 3",instance="a"}', values: 1x20 stale}
-  - {series: 'holdfast_job_failures{key="t/k",state="failed",host="web1",cause="exit 3",instance="b"}', values: 1x20 stale}
+  - {series: 'holdfast_job_failures{key="t/k",state="failed",host="web1",program="backup",cause="exit 3",instance="a"}', values: 1x20 stale}
+  - {series: 'holdfast_job_failures{key="t/k",state="failed",host="web1",program="backup",cause="exit 3",instance="b"}', values: 1x20 stale}
   - {series: 'holdfast_job_failures{key="t/k",state="lost",host="web2",instance="a"}', values: _x21 2x19}
   - {series: 'holdfast_jobs{state="lost",instance="a"}', values: 0x20 1x9 2x9}
   - {series: 'holdfast_jobs{state="ok",instance="a"}', values: 9x40}
@@ -139,7 +140,7 @@ tests:
     exp_alerts:
     - exp_labels: {key: t/k, severity: warning}
       exp_annotations:
-        summary: t/k has failed on web1 (exit 3).
+        summary: 't/k has failed on web1 (backup: exit 3).'
         description: 'Failures in a row: 1. See lockctl jobs; lockctl forget retires a job.'
   promql_expr_test:
   - eval_time: 30m

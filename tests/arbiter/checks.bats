@@ -74,10 +74,10 @@ as_web1() {
 @test "L21: a job that got no record is reported" {
     tls_start --identity-records=2
     for n in 1 2; do as_web1 /v1/expected/t/n/$n -X PUT -d '{"every_ms":9000000}'; done
-    doctor_says ok jobs
+    doctor_says ok records
     token=$(as_web1 /v1/locks/t/n/3 -d '{"started_ms":1}' | grep -oP '"token":"\K\d+')
     as_web1 "/v1/locks/t/n/3?token=$token&outcome=exit&status=1" -X DELETE
-    reported warning jobs 'without a record'
+    reported warning records 'without a record'
 }
 
 @test "a trail that cannot be written is reported until it can" {

@@ -23,11 +23,11 @@ dies() { starts "$@" && answers 204 DELETE "/v1/sessions/$(member session <"$D/b
 @test "L22: a failure has a series until the job succeeds, also while it runs again" {
     arbiter_start
     run lockrun --key t/n/k -- false
-    run lockrun --key t/n/k -- sh -c 'exit 3'
-    within 30 has_metric "holdfast_job_failures{key=\"t/n/k\",state=\"failed\",cause=\"exit 3\",host=\"$HOSTNAME\"} 2"
+    run lockrun --key t/n/k -c 'expr 1 / 0'
+    within 30 has_metric "holdfast_job_failures{key=\"t/n/k\",state=\"failed\",cause=\"exit 2\",host=\"$HOSTNAME\",program=\"expr\"} 2"
     has_metric 'holdfast_jobs{state="failed"} 1'
     dies t/n/k 'we\"b\n1'
-    within 30 has_metric 'state="lost",cause="died or lost its lease",host="we?b?1"} 3'
+    within 30 has_metric 'state="lost",cause="died or lost its lease",host="we?b?1",program=""} 3'
     starts t/n/k web2
     exits 1 '3 failures in a row' lockctl jobs --check --since=1ms
     [[ $output == *' on we"b\n1 '*'; running: '*' on web2 '* ]]

@@ -32,7 +32,9 @@ playbook() {
     run playbook --limit=s2
     [[ $status != 0 && $output == *'Run the role for all servers'* ]]
     playbook
-    on web1 'runuser -u alice -- env -C / HOME=/ lockrun --key=jobs/alice -- true; lockctl doctor'
+    on web1 'runuser -u alice -- env -C / HOME=/ lockrun --key=jobs/alice -- true'
+    # The arbiters check each other every two seconds.
+    within 60 on web1 'lockctl doctor'
 }
 
 @test "a new host gets from its package to a running cron line by one command" {

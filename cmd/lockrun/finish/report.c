@@ -168,6 +168,24 @@ static void report_silent_failure(const struct run *run)
         run->reason);
 }
 
+static void start_failure_hook(struct run *run, int status)
+{
+    const struct outcome *outcome = &run->fsm.outcome;
+    struct hf_holder who = {.program = ""};
+    struct environment_event event = {
+        .reason = run->reason,
+        .status = status,
+        .cause = outcome->cause ? outcome->cause : "command",
+        .job_token = outcome->job_token,
+        .output = run->output.tail,
+        .program = who.program,
+    };
+
+    if (run->program.absolute)
+        naming_holder(run->options, &run->program, &who);
+    hooks_failure(&run->hooks, &event);
+}
+
 void report_end(struct run *run, int status)
 {
     bool is_refused =
@@ -187,8 +205,7 @@ void report_end(struct run *run, int status)
     if ((has_failed || is_refused) && run->options->log.index != LOG_TO_NONE)
         write_log(run, is_refused, status);
     if (has_failed)
-        hooks_failure(&run->hooks, run->reason, status, run->fsm.outcome.cause,
-                      run->fsm.outcome.job_token, run->output.tail);
+        start_failure_hook(run, status);
     if (run->output.pid && !finish_output(run) && is_silent)
         report_silent_failure(run);
 }

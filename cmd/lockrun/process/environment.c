@@ -25,7 +25,7 @@ static const char *const names[] = {
     "LOCK_STATUS",      "LOCK_PID",          "LOCK_HOLDER_PID",
     "LOCK_HOLDER_UID",  "LOCK_HOLDER_HOST",  "LOCK_HOLDER_PROGRAM",
     "LOCK_HOLDER_NOTE", "LOCK_HOLDER_SINCE", "LOCK_CAUSE",
-    "LOCK_JOB_TOKEN",   "LOCK_OUTPUT",
+    "LOCK_JOB_TOKEN",   "LOCK_OUTPUT",       "LOCK_PROGRAM",
 };
 enum {
     NAME_COUNT = sizeof(names) / sizeof(names[0]),
@@ -100,6 +100,8 @@ static void add_event(struct hf_buf *text,
         add_number(text, "LOCK_JOB_TOKEN", event->job_token);
     if (event->output)
         add_text(text, "LOCK_OUTPUT", event->output);
+    if (event->program)
+        add_text(text, "LOCK_PROGRAM", event->program);
     if (event->lockrun)
         add_number(text, "LOCK_PID", event->lockrun);
     if (event->holder)

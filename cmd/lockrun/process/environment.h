@@ -30,6 +30,9 @@ struct environment_event {
     uint64_t job_token;
     /* For a failure: the end of the job's output, or "". Otherwise NULL. */
     const char *output;
+    /* For a failure: the program, as lockctl names it, or "". Otherwise NULL.
+     */
+    const char *program;
     uint32_t lockrun; /* lockrun's pid, or 0 to leave LOCK_PID unset */
     const struct hf_hold_info *holder; /* the holder of the key, or NULL */
     const char *since; /* when the holder got the key, in RFC 3339 format */

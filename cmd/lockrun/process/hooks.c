@@ -82,17 +82,9 @@ pid_t hooks_doubt(struct hooks *hooks, struct environment_words *words,
                                               : 0;
 }
 
-void hooks_failure(struct hooks *hooks, const char *reason, int status,
-                   const char *cause, uint64_t job_token, const char *output)
+void hooks_failure(struct hooks *hooks, struct environment_event *event)
 {
     struct environment_words words = {.token = 0};
-    struct environment_event event = {
-        .reason = reason,
-        .status = status,
-        .cause = cause ? cause : "command",
-        .job_token = job_token,
-        .output = output,
-    };
 
     if (!hooks->options->on_failure)
         return;
@@ -100,7 +92,7 @@ void hooks_failure(struct hooks *hooks, const char *reason, int status,
         say(hooks->say, "cannot watch for signals: %s", strerror(errno));
     else
         start_hook(hooks, HOOK_FAILURE, hooks->options->on_failure, &words,
-                   &event);
+                   event);
 }
 
 static void report_hook_end(struct hooks *hooks, enum hook_kind kind)

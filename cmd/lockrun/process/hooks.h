@@ -40,10 +40,8 @@ void hooks_busy(struct hooks *hooks, const struct hf_hold_info *holder,
  * Returns the pid of the new process, or 0 if none was started. */
 pid_t hooks_doubt(struct hooks *hooks, struct environment_words *words,
                   const char *reason);
-/* Starts --on-failure, after the run has failed and the key is no longer
- * held. The hook finds `cause` in LOCK_CAUSE, or "command" if it is NULL. */
-void hooks_failure(struct hooks *hooks, const char *reason, int status,
-                   const char *cause, uint64_t job_token, const char *output);
+/* Starts the hook of --on-failure for `event`, whose name it sets. */
+void hooks_failure(struct hooks *hooks, struct environment_event *event);
 
 /* Whether a hook is still running. */
 bool hooks_are_running(const struct hooks *hooks);
