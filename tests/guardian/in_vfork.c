@@ -60,6 +60,10 @@ static void *run(void *words)
     pthread_sigmask(SIG_SETMASK, &given, NULL);
     if (child < 0 || waitpid(child, &status, 0) < 0)
         _exit(126);
+    /* SIGTERM goes to the whole group, so our handler is about to run, perhaps
+     * in the other thread. */
+    if (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM)
+        pause();
     _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
 }
 

@@ -167,7 +167,7 @@ all_brought_back() {
 }
 
 asked_in_vfork() {
-    launch asked --max-run 2s --grace 60s --ttl 5m --verbose -- \
+    launch asked --max-run 5s --grace 60s --ttl 5m --verbose -- \
         "$HF_BUILD/tests/guardian/in_vfork" "$D/up.asked" "$D/go.asked" true
     appears "$D/up.asked"
     within 10 has_guardian "$started"
