@@ -152,7 +152,7 @@ restore_and_wake() {
     forget
     serve --config="$D/arbiter.yaml"
     restore
-    exits 0 ' revoked ' lockctl history $key
+    exits 0 ' lease lost (revoked) ' lockctl history $key
     [[ $output == *'alice and bob: hangs on NFS'* ]]
     exits 0 '"state":"revoked"' lockctl history $key --json
 }
