@@ -178,7 +178,7 @@ END
     [ "$(token_of jobs/nightly)" = "$TOKEN" ]
     . <(sed -n 4p lines) | grep '"ttl_ms":120000'
     . <(tail -n 1 lines)
-    lockctl jobs --check
+    lockctl history jobs/nightly | grep " released "
     lockrun -n --key=jobs/nightly -- true
 }
 
