@@ -106,4 +106,4 @@ pids=()
 
 title '4. The next morning: what has failed?'
 run 3 "lockrun --key=export -c 'exit 3'"
-run 0 'lockctl jobs | cut -c1-30'
+run 0 'lockctl jobs | cut -c1-38 | grep -v :'

@@ -139,10 +139,11 @@ END
     answers 200 PUT /v1/expected/pay/n/k '{"class":"pay","every_ms":1000}'
     lockctl --store="unix:$socket" freeze pay/n/k --until 1h --why test
     lockctl --store="unix:$socket" jobs
-    for path in trail 'trail?last=1' expected force freezes; do
+    for path in trail 'trail?last=1' jobs force freezes; do
         [ "$(http "/v1/$path")" = 200 ]
         lacks body pay/n/k
     done
+    [ "$(http /v1/outputs/pay/n/k)" = 403 ]
     [ "$(http /v1/expected/t/n/open -X PUT -d '{"every_ms":1000}')" = 401 ]
     [ "$(http /v1/expected/t/n/open -X DELETE)" = 401 ]
     [ "$(http /v1/force/t/n/open -X PUT -d '{"id":"00000000"}')" = 401 ]

@@ -276,7 +276,7 @@ lockctl show t/k | grep '^why  *held by another user'
 lockctl show t/k | grep 'nobody holds a separate lock of this name'
 lockctl show t/k --json | grep '"other_users":.{"key":"t/k".*"uid":65534'
 lockctl history --failed | grep ' exit 1 .* 4242 '
-[ "$(lockctl jobs | grep -c ^t/k)" = 2 ]
+[ "$(lockctl jobs | grep -c '^t/k ')" = 2 ]
 [ -z "$(lockctl ls --store /var/lib/holdfast/lock.db)" ]
 find /var/tmp /var/lib /dev/shm /run | cmp - before
 [ "$(lockrun --key t/k lockctl ls | grep -c ^t/k)" = 2 ]
@@ -298,7 +298,7 @@ as 1 ln -s holdfast-65534 holdfast-5
 as 1 mkdir holdfast-065534
 lockctl jobs >out 2>err
 cat out err
-[ "$(grep -c ^t/ out)" = 3 ]
+[ "$(grep -c '^t/[a-z]* ' out)" = 3 ]
 grep 'user 4 .*is left out: .*Permission denied' err
 END
 }
