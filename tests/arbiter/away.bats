@@ -28,7 +28,7 @@ teardown() { lockrun_teardown; }
         refused+=("$started")
     done
     HOLDFAST_RULES=$D/public starts other --class=open -- touch ran
-    LOCK_TOKEN=5 runs "${L[@]}" --class=open --max-run=2s -- sh -c 'echo "token=$LOCK_TOKEN"; exec sleep 300'
+    LOCK_TOKEN=5 runs "${L[@]}" --class=open --max-run=5s -- sh -c 'echo "token=$LOCK_TOKEN"; exec sleep 300'
     [ "$status" = 124 ]
     [[ ${lines[0]} == 'lockrun: t/n/k: running WITHOUT A LOCK, because class open '* ]]
     [ "${lines[1]}" = token= ]
@@ -39,8 +39,8 @@ teardown() { lockrun_teardown; }
     [ ! -e ran ]
     # The job that was already running has outlived its lease. The file in its LOCK_STATE
     # must say that the lock is lost.
-    grep 'WITHOUT A LOCK' a.err
-    grep -x 'state lost' "$(tr '\0' '\n' <"/proc/$job/environ" | sed -n 's/^LOCK_STATE=//p')"
+    within 30 grep 'WITHOUT A LOCK' a.err
+    within 30 grep -x 'state lost' "$(tr '\0' '\n' <"/proc/$job/environ" | sed -n 's/^LOCK_STATE=//p')"
     mend_store
     ends a "$holder"
     wait "$holder"

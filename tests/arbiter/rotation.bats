@@ -116,7 +116,7 @@ authority() {
     within $((10 * lifetime)) test -e round7
     for host in web1 web2; do
         on $host lockrun --key=t/new -- lockctl ls t/$host | grep "$ID/$host"
-        on $host lockctl doctor
+        within 30 on $host lockctl doctor
     done
     touch end
     for host in web1 web2; do

@@ -69,7 +69,7 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
 
 # bats test_tags=embedded:proof,dynamic:clock
 @test "L14: a run that was killed counts and shows, and --until-success repeats it" {
-    stay_in_period 86400 180
+    at_noon
     program job '[ -e began ] || { touch began; exec sleep 300; }'
     begins --once-per=day -- ./job
     appears began

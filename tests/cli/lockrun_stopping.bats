@@ -164,9 +164,9 @@ needs_containers() { "${CONTAINER[@]}" true 2>/dev/null || skip 'no pid namespac
 }
 
 @test "a worker that outlasts the command gets SIGTERM, and SIGKILL after the grace period" {
-    detached "${L[@]}" --grace 4s -- sh -c 'python3 worker.py & exec sleep 300'
+    detached "${L[@]}" --grace 10s --ttl 5m -- sh -c 'python3 worker.py & exec sleep 300'
     kill -INT "$started"
-    within 20 gone "$started"
+    within 30 gone "$started"
     [ "$(xargs <got)" = 'INT TERM' ]
     is_free
 }

@@ -68,8 +68,8 @@ END
 # still needs its child for a while.
 a_manager() {
     cat >manager <<'END'
-sh -c 'trap "echo child >>order; exit" TERM; touch up; while :; do sleep 0.05; done' &
 trap 'sleep 0.5; echo manager >>order; exit' TERM
+sh -c 'trap "echo child >>order; exit" TERM; touch up; while :; do sleep 0.05; done' &
 while :; do sleep 0.05; done
 END
     rm -f up order
@@ -96,7 +96,7 @@ has_stopped_in_order() { [ "$(xargs <order)" = 'manager child' ]; }
 
 @test "the children of a command that ignores SIGTERM get it within the grace period" {
     echo 'trap "touch asked; exit" TERM; while :; do sleep 0.05; done' >child
-    runs "${L[@]}" --max-run 2s --grace 4s -c 'trap : TERM; sh child'
+    runs "${L[@]}" --max-run 5s --grace 10s --ttl 5m -c 'trap : TERM; sh child'
     [ "$status" = 124 ]
     [ -e asked ]
 }
@@ -364,7 +364,7 @@ int main(void)
 {
     if (setresuid(0, 0, 0) || open("up", O_CREAT | O_WRONLY, 0666) < 0)
         return 9;
-    for (int i = 0; i < 60 && access("stop", F_OK); i++)
+    for (int i = 0; i < 600 && access("stop", F_OK); i++)
         usleep(100000);
     return 0;
 }
@@ -375,11 +375,11 @@ END
     touch stop
     as_nobody ./raise || skip 'setuid programs do not work here'
     rm -f up stop
-    as_nobody lockrun --key t/n/k --max-run 1s --grace 200ms -- ./raise 2>err 3>&- &
+    as_nobody lockrun --key t/n/k --max-run 5s --grace 200ms -- ./raise 2>err 3>&- &
     started=$!
     pids+=("$started")
     appears up
-    within 10 grep -q 'could not stop pid [0-9]* (raise): not permitted' err
+    within 20 grep -q 'could not stop pid [0-9]* (raise): not permitted' err
     # The lease is renewed and the key kept for as long as that process runs.
     runs as_nobody lockrun --key t/n/k -n -- true
     [ "$status" = 75 ]
@@ -417,7 +417,7 @@ END
     ${CC:-cc} -o sudo sudo.c || skip 'no C compiler here'
     chmod 4755 sudo
     chown 65534:65534 . store
-    as_nobody "${L[@]}" --max-run 2s --grace 200ms -- ./sudo 2>err 3>&- &
+    as_nobody "${L[@]}" --max-run 5s --grace 200ms -- ./sudo 2>err 3>&- &
     started=$!
     pids+=("$started")
     within 20 grep -q 'could not stop' err

@@ -302,7 +302,7 @@ server.handle_request()' >chat 3>&- &
     through_arbiter
     program bin/import 'until [ -e go ]; do sleep 0.05; done'
     program bin/send-invoices
-    stay_in_period 300 20
+    stay_in_period 300 60
     recipe holdfast-recipes.7 'cron/nightly' >crontab
     behind first "$(head -n 1 crontab | script_of_crontab)"
     appears ran

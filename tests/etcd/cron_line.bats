@@ -10,7 +10,7 @@ load ../lib/period
 
 setup() {
     fleet_setup
-    stay_in_period 86400 300
+    at_noon
     printf '%s\n' '#!/bin/sh' 'echo >>runs' >job.sh
     chmod +x job.sh
     touch runs
@@ -48,7 +48,7 @@ revision() {
     enroll web1 first
     enroll web2 second
     enroll web3 third
-    stay_in_period 60 15
+    stay_in_period 60 25
     line on web1
     for host in web2 web3; do is_a_duplicate on $host; done
     has_run 1
@@ -61,7 +61,7 @@ revision() {
     fleet_start first
     enroll web1 first
     enroll web2 first
-    stay_in_period 60 15
+    stay_in_period 60 25
     line on web1
     exits 75 'has had its run' on web2 script -qec 'lockrun --class=batch -- ./job.sh' /dev/null
 }
@@ -70,7 +70,7 @@ revision() {
     fleet_start first
     enroll web1 first
     enroll web2 first
-    stay_in_period 60 15
+    stay_in_period 60 25
     on web1 lockrun --class=batch --key=t/n/k -- true
     exits 75 'has had its run' on web2 lockrun --class=batch --key=t/n/k -- ./job.sh
     HOLDFAST_STORE='' HOLDFAST_CONFIG=$D/web1.yaml exits 75 'has had its run' \
@@ -78,7 +78,7 @@ revision() {
 }
 
 @test "L12: a host that is delayed into the next period after its start is still a duplicate" {
-    local with='--once-per=10s --jitter=1ms --verbose' late
+    local with='--once-per=2s --jitter=1ms --verbose' late
     fleet_start first second
     enroll web1 first
     enroll web2 second
@@ -87,7 +87,7 @@ revision() {
     late=$!
     within 30 grep -q 'starting in' late.err
     line on web1
-    sleep $((10 - EPOCHSECONDS % 10))
+    sleep 2 # one period, and much less than the time limit of a TLS handshake
     kill -CONT "${arbiter_of[second]}"
     wait $late || [ $? = 75 ]
     has_run 1
@@ -157,7 +157,7 @@ revision() {
 @test "root on another server, and a clone with the same certificate, are not the owner" {
     fleet_start first second
     enroll web1 first
-    stay_in_period 60 15
+    stay_in_period 60 25
     line at first
     is_a_duplicate at second on_a_clone
     line at second

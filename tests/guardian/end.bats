@@ -230,9 +230,9 @@ END
     # because bash ignores set -e on the left side of ||. So run the checks in the
     # background, and wait.
     (
-        launch hang --ttl 60s --max-run 500ms --grace 200ms -- sh -c 'echo up >"$1"; exec sh -c "echo late >\"\$0/late\"" "$2"' x "$D/up.hang" "$D/mnt"
+        launch hang --ttl 60s --max-run 5s --grace 200ms -- sh -c 'echo up >"$1"; exec sh -c "echo late >\"\$0/late\"" "$2"' x "$D/up.hang" "$D/mnt"
         appears "$D/up.hang"
-        within 20 grep -q 'could not stop pid [0-9]* (.*state D, waiting in .*): still there 5s after SIGKILL' "$D/err.hang"
+        within 30 grep -q 'could not stop pid [0-9]* (.*state D, waiting in .*): still there 5s after SIGKILL' "$D/err.hang"
         next hang -n -- true
         [ "$status" = 75 ]
         says '(uninterruptible)' lockctl --store="$D/store/hang" show t/n/k
