@@ -322,7 +322,8 @@ static void handle_answer(struct dispatcher *dispatcher,
         submit_to_shard(dispatcher, pending);
         return;
     }
-    if (request->kind == HF_REQUEST_MAP_MOVE)
+    if (request->kind == HF_REQUEST_MAP_MOVE ||
+        request->kind == HF_REQUEST_EPOCH_ADVANCE)
         probe_refresh(pending->shard->probe);
     if (pending->exchange && enrollment_handles(request))
         enrollment_finish(dispatcher, request);

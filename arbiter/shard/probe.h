@@ -50,7 +50,8 @@ void probe_free(struct probe *probe);
 void probe_tick(struct probe *probe);
 /* Return when probe_tick must be called next. */
 struct hf_time probe_wake_at(const struct probe *probe);
-/* Make the next round due now. Call this when the shard map has changed. */
+/* Make the next round due now. Call this when the shard map or the epoch has
+ * changed. */
 void probe_refresh(struct probe *probe);
 /* Offer the probe a request that the service has answered. Returns true if the
  * request was the probe's own, and has been handled. */
