@@ -134,8 +134,8 @@ doctor_says() {
     serve own --store="sqlite:$D/own/lock.db"
     serve own2 --store="sqlite:$D/own2/lock.db"
 
-    within 30 doctor_says '^ok  *store .*the same store' one two
-    [ "$status" -lt 2 ]
+    is_content() { doctor_says '^ok  *store .*the same store' one two && [ "$status" -lt 2 ]; }
+    within 30 is_content
     for pair in 'one prefix' 'one own' 'own one' 'own own2'; do
         within 30 doctor_says '^failure  store .*another store than' $pair ||
             { echo "$pair: $output"; false; }

@@ -23,6 +23,7 @@ load checks
 
 @test "L23: a snapshot that was never made or is old is reported" {
     begin
+    doctor_says ok seal
     reported warning snapshot 'never saved'
     touch "$D/state/snapshot.stamp"
     doctor_says ok snapshot
