@@ -181,4 +181,12 @@ void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store);
 bool hf_acquire_handle_refusal(struct hf_op *op,
                                const struct hf_store_request *store);
 
+/*
+ * A client may repeat a request whose answer it did not get. If the key already
+ * has a hold with our grant id, answer with that hold, and adopt its session if
+ * that differs from ours. Returns false if there is no such hold.
+ */
+bool hf_acquire_take_earlier_grant(struct hf_op *op,
+                                   const struct hf_acquire_seen *seen);
+
 #endif

@@ -63,7 +63,8 @@ void hf_acquire_set_state(struct hf_op *op, enum hf_acquire_state to)
         [HF_ACQUIRE_TRY] = TO(START) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
         [HF_ACQUIRE_ADOPT] = TO(START) | TO(ORPHAN),
         [HF_ACQUIRE_ENQUEUE] = TO(START) | TO(SETTLE) | TO(LEAVE),
-        [HF_ACQUIRE_POLL] = TO(START) | TO(SETTLE) | TO(LEAVE) | TO(ORPHAN),
+        [HF_ACQUIRE_POLL] =
+            TO(START) | TO(ADOPT) | TO(SETTLE) | TO(LEAVE) | TO(ORPHAN),
         [HF_ACQUIRE_LEAVE] = TO(LEAVE) | TO(ORPHAN),
         [HF_ACQUIRE_SETTLE] = TO(START) | TO(SETTLE) | TO(ORPHAN),
         [HF_ACQUIRE_ORPHAN] = TO(ORPHAN),
@@ -697,13 +698,8 @@ static void handle_adoption(struct hf_op *op)
     }
 }
 
-/*
- * A client may repeat a request whose answer it did not get. If the key already
- * has a hold with our grant id, answer with that hold, and adopt its session if
- * that differs from ours. Returns false if there is no such hold.
- */
-static bool take_earlier_grant(struct hf_op *op,
-                               const struct hf_acquire_seen *seen)
+bool hf_acquire_take_earlier_grant(struct hf_op *op,
+                                   const struct hf_acquire_seen *seen)
 {
     struct hf_holder who;
     const struct hf_record *found = find_grant(op, seen, &who);
@@ -766,7 +762,7 @@ static void handle_try(struct hf_op *op)
     hf_acquire_get_reads(op, &seen);
     if (hf_acquire_handle_stale(op, &seen))
         return;
-    if (take_earlier_grant(op, &seen))
+    if (hf_acquire_take_earlier_grant(op, &seen))
         return;
     if (hf_acquire_job_refuses(op)) {
         hf_acquire_refuse_run(op);

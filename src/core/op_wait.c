@@ -501,6 +501,10 @@ static void continue_after_poll(struct hf_op *op,
         hf_acquire_retry(op);
         return;
     }
+    /* The key may have been passed to a copy of our request in another session,
+     * whose arbiter has died. We would then wait for ourselves. */
+    if (op->request && hf_acquire_take_earlier_grant(op, seen))
+        return;
     if (op->request && op->request->in.acquire.report_when_queued &&
         !op->request->out.acquire.blockers.infos)
         hf_acquire_report_blocker(op, seen);

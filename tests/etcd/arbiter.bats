@@ -48,6 +48,33 @@ empty_advice+=' has no snapshot, run lockctl cluster init NAME'
     advises lockctl epoch advance --dry-run
 }
 
+@test "a waiter does not wait for the hold that its copy at a dead arbiter has got" {
+    local wait="{\"wait_ms\":600000,\"ttl_ms\":600000,\"grant\":\"$(printf %032d 7)\"}" token
+    etcd_cluster one 1
+    serve
+    first_epoch
+    another second
+    within 30 answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
+    token=$(grep -oP '"token":"\K\d+' "$D/body")
+    # polls SOCKET: repeat the request on one connection, and print the status of each answer.
+    polls() {
+        exec stdbuf -oL curl -s --fail-early --rate 5/s -w '\n%{http_code}\n' --unix-socket "$1" -d "$wait" \
+            'http://arbiter/v1/locks/t/n/k#[1-1000]' 3>&-
+    }
+    session_of_waiter() { ask GET /v1/locks/t/n/k | grep -oP '"waiter".*"session":"\K\w+'; }
+    polls "$socket" >"$D/statuses" &
+    pids+=($!)
+    within 30 session_of_waiter
+    first=$(session_of_waiter)
+    polls "$D/second" >/dev/null &
+    pids+=($!)
+    within 30 eval '[ "$(session_of_waiter)" != "$first" ]'
+    kill -9 "$other"
+    answers 204 DELETE "/v1/locks/t/n/k?token=$token"
+    within 30 grep -qx 201 "$D/statuses"
+    within 30 eval '! session_of_waiter'
+}
+
 @test "a new cluster grants nothing until an operator has started the first epoch" {
     etcd_cluster one 1
     serve
