@@ -81,7 +81,7 @@ static enum hf_err read_forwarded(struct arbiter_platform *platform,
                                   char identity[HF_IDENTITY_SIZE],
                                   time_t *issued)
 {
-    struct hf_tls_names names = {NULL};
+    struct hf_tls_names names = {0};
     enum hf_err err = hf_tls_names_forwarded(header, &names);
     struct hf_peer client = {
         .kind = HF_PEER_TLS, .spiffe = names.spiffe, .name = names.name};

@@ -504,7 +504,7 @@ static bool is_signed_by_one_of(X509 *certificate, const char *trusted)
 
 static bool describe_host(X509 *certificate, struct hf_host *host)
 {
-    struct hf_tls_names names = {NULL};
+    struct hf_tls_names names = {0};
     size_t size = 0;
     bool is_host =
         !hf_tls_names_read(certificate, &names) && names.name &&

@@ -79,7 +79,8 @@ enum hf_err hf_buf_add_str(struct hf_buf *buf, const char *text)
     return hf_buf_add(buf, text, strlen(text));
 }
 
-enum hf_err hf_buf_vprintf(struct hf_buf *buf, const char *format, va_list args)
+__attribute__((format(printf, 2, 0))) enum hf_err
+hf_buf_vprintf(struct hf_buf *buf, const char *format, va_list args)
 {
     va_list again;
     size_t room;

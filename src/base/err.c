@@ -74,8 +74,9 @@ static void put_safely(struct hf_error *error, const char *from, bool was_cut)
  * Set the error to the formatted text, followed by ": " and `tail` unless that
  * is NULL.
  */
-static void fill(struct hf_error *error, enum hf_err code, const char *tail,
-                 const char *format, va_list args)
+__attribute__((format(printf, 4, 0))) static void
+fill(struct hf_error *error, enum hf_err code, const char *tail,
+     const char *format, va_list args)
 {
     char text[HF_ERROR_TEXT_MAX];
     int length = vsnprintf(text, sizeof(text), format, args);

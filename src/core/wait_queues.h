@@ -94,8 +94,9 @@ struct hf_queues {
 static inline struct hf_wait_queue *
 hf_wait_queue_of_watch(struct hf_send *watch)
 {
-    return (struct hf_wait_queue *)((char *)watch -
-                                    offsetof(struct hf_wait_queue, watch));
+    return (
+        struct hf_wait_queue *)(void *)((char *)watch -
+                                        offsetof(struct hf_wait_queue, watch));
 }
 
 /*
