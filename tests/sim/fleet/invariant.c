@@ -6,6 +6,8 @@
 #include <stdlib.h>
 
 #include "api/request.h"
+#include "core/job_store.h"
+#include "core/record.h"
 #include "tests/sim/fleet/records.h"
 #include "tests/sim/fleet/verdict.h"
 
@@ -195,6 +197,42 @@ static void check_epoch(const struct etcd_data *data, const Hf__KeyValue *after)
                      to, ends_seal ? "a" : "no");
 }
 
+/* Return a record as the core sees it. The result points into `stored`. */
+static struct hf_record core_record(const Hf__KeyValue *stored)
+{
+    size_t prefix = strlen(RECORD_MAP) - strlen(HF_PATH_MAP);
+
+    return (struct hf_record){
+        .key = {(const char *)stored->key.data + prefix,
+                stored->key.len - prefix},
+        .value = {(const char *)stored->value.data, stored->value.len}};
+}
+
+/*
+ * A release may create the record of a job whose key is leaving, because the
+ * move waits for the hold. So records with a last run are not checked.
+ */
+static void check_new_job(const struct etcd_data *data, const Hf__KeyValue *put)
+{
+    const Hf__KeyValue *stored_map = before_commit(data, RECORD_MAP);
+    struct hf_record record = core_record(put);
+    struct hf_map_record map;
+    struct hf_error error;
+    struct hf_job job;
+
+    if (!stored_map)
+        return;
+    hf_assert(!hf_job_decode(&record, &job));
+    record = core_record(stored_map);
+    hf_assert(!hf_record_decode_map(&record, &map, &error));
+    if (job.due.every_ms && !job.last.token &&
+        !hf_map_owns(hf_map_is_empty(&map.next) ? &map.map : &map.next,
+                     map.name, job.last.key))
+        verdict_fail("stray",
+                     "%s is expected in cluster %s, which does not grant it",
+                     job.last.key, map.name);
+}
+
 void invariants_check_commit(const struct etcd_data *data)
 {
     const Hf__KeyValue *put;
@@ -211,5 +249,8 @@ void invariants_check_commit(const struct etcd_data *data)
             check_adoption(data, put);
         else if (has_prefix(put->key, RECORD_EPOCH))
             check_epoch(data, put);
+        else if (has_prefix(put->key, RECORD_JOB) &&
+                 put->create_revision == put->mod_revision)
+            check_new_job(data, put);
     }
 }

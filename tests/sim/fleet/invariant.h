@@ -20,6 +20,9 @@
  *
  * epoch: the epoch falls, or rises without a seal, or a seal ends without a new
  * epoch.
+ *
+ * stray: a job without a record becomes expected in a cluster that does not
+ * have its key, or is giving it up in a move.
  */
 #ifndef TESTS_SIM_FLEET_INVARIANT_H
 #define TESTS_SIM_FLEET_INVARIANT_H

@@ -155,14 +155,16 @@ static struct fault draw_fault(const struct plan *plan, size_t part,
 static size_t add_races(enum fault_kind to[FAULTS_MAX], size_t count)
 {
     struct hf_sim_random random = world_random("races", 0);
+    bool has_races = !one_in(&random, 2);
 
-    if (one_in(&random, 2))
-        return count;
     for (enum fault_kind kind = FAULT_ERRATIC;
-         kind < FAULT_KINDS && count < FAULTS_MAX; kind++) {
+         has_races && kind < FAULT_ROAMING && count < FAULTS_MAX; kind++) {
         if (!one_in(&random, kind == FAULT_HIT_STEPS ? 2 : 8))
             to[count++] = kind;
     }
+    /* ROAMING has a check of progress, so both halves of the plans get it. */
+    if (count < FAULTS_MAX && one_in(&random, 6))
+        to[count++] = FAULT_ROAMING;
     return count;
 }
 

@@ -12,7 +12,9 @@
 
 #define RECORD_STORE "/holdfast/store"
 #define RECORD_EPOCH "/holdfast/kv/holdfast/epoch"
+#define RECORD_MAP "/holdfast/kv/holdfast/map"
 /* These are prefixes. */
+#define RECORD_JOB "/holdfast/kv/holdfast/job/"
 #define RECORD_LEASE "/holdfast/lease/"
 #define RECORD_HOLD "/holdfast/kv/holdfast/hold/"
 #define RECORD_SHARE "/holdfast/kv/holdfast/share/"
