@@ -531,9 +531,10 @@ void acquire_answered(struct dispatcher *dispatcher,
         return;
     /* If this ACQUIRE repeats one whose answer was lost, the grant may belong
      * to the session of that earlier attempt. The session that we have opened
-     * is then not needed. */
+     * is then not needed. It may have been in the queue, though, so it cannot
+     * simply be closed. */
     if (is_granted && strcmp(request->session.id, pending->opened.id) != 0)
-        close_own_session(dispatcher, pending);
+        abandon_own_session(dispatcher, pending);
     if (is_granted && !pending->exchange) {
         pending->stage = PENDING_GRANTED;
         return;
