@@ -48,7 +48,9 @@ empty_advice+=' has no snapshot, run lockctl cluster init NAME'
     advises lockctl epoch advance --dry-run
 }
 
-@test "a waiter does not wait for the hold that its copy at a dead arbiter has got" {
+# takes_hold_of_copy OPENER: a request waits at two arbiters, and the key is passed to the copy
+# whose arbiter has died. OPENER, "arbiter" or "client", opens the session of the other copy.
+takes_hold_of_copy() {
     local wait="{\"wait_ms\":600000,\"ttl_ms\":600000,\"grant\":\"$(printf %032d 7)\"}" token
     etcd_cluster one 1
     serve
@@ -62,7 +64,12 @@ empty_advice+=' has no snapshot, run lockctl cluster init NAME'
             'http://arbiter/v1/locks/t/n/k#[1-1000]' 3>&-
     }
     session_of_waiter() { ask GET /v1/locks/t/n/k | grep -oP '"waiter".*"session":"\K\w+'; }
-    polls "$socket" >"$D/statuses" &
+    local own=$wait
+    if [ "$1" = client ]; then
+        answers 200 POST /v1/sessions '{"ttl_ms":600000}'
+        own="{$(grep -oP '"session":"\w+"' "$D/body"),${wait:1}"
+    fi
+    wait=$own polls "$socket" >"$D/statuses" &
     pids+=($!)
     within 30 session_of_waiter
     first=$(session_of_waiter)
@@ -73,6 +80,14 @@ empty_advice+=' has no snapshot, run lockctl cluster init NAME'
     answers 204 DELETE "/v1/locks/t/n/k?token=$token"
     within 30 grep -qx 201 "$D/statuses"
     within 30 eval '! session_of_waiter'
+}
+
+@test "a waiter does not wait for the hold that its copy at a dead arbiter has got" {
+    takes_hold_of_copy arbiter
+}
+
+@test "a waiter that takes the hold of its copy leaves the queue, although its session goes on" {
+    takes_hold_of_copy client
 }
 
 @test "a new cluster grants nothing until an operator has started the first epoch" {
