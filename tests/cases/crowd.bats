@@ -68,6 +68,7 @@ teardown() { lockrun_teardown; }
     [ ! -s err ]
 }
 
+# bats test_tags=embedded:files
 @test "L33: a waiter far back makes no transactions, and runs when all ahead of it are killed" {
     holds a t/n/k
     ahead=("$started")
