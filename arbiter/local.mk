@@ -7,7 +7,7 @@ noinst_LIBRARIES += obj/libhf_node.a
 obj_libhf_node_a_SOURCES =
 obj_libhf_node_a_LIBADD = $(call objects,$(addprefix arbiter/,$(addsuffix /*.c,\
 	node dispatch admission reply identity policy shard trail platform))) \
-	obj/arbiter/config/persons.o obj/page.o
+	obj/arbiter/config/access.o obj/arbiter/config/persons.o obj/page.o
 obj_libhf_node_a_DEPENDENCIES = $(obj_libhf_node_a_LIBADD)
 $(obj_libhf_node_a_LIBADD): config.status
 CLEANFILES += obj/page.c
@@ -19,7 +19,7 @@ obj_libhf_net_a_LIBADD = $(call objects,arbiter/net/*.c)
 obj_libhf_net_a_DEPENDENCIES = $(obj_libhf_net_a_LIBADD)
 
 ARBITER_OBJS = $(call objects,$(addprefix arbiter/,\
-	*.c setup/*.c daemon/*.c config/*.c log/*.c),keys_main.c persons.c)
+	*.c setup/*.c daemon/*.c config/*.c log/*.c),keys_main.c access.c persons.c)
 ARBITER_LIBS = obj/libhf_node.a obj/libhf_net.a src/audit/libhf_audit.a \
 	src/client/libhf_client.a src/client/libhf_https_other.a \
 	src/service/libhf_service.a src/core/libhf_core.a \

@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "arbiter/config/access_file.h"
 #include "arbiter/config/paths.h"
-#include "arbiter/config/persons.h"
 #include "arbiter/daemon/listen.h"
 #include "arbiter/daemon/peers.h"
 #include "arbiter/daemon/serve.h"
@@ -23,7 +23,9 @@
 #include "arbiter/setup/bootstrap.h"
 #include "arbiter/setup/enroll.h"
 #include "arbiter/setup/join.h"
+#include "arbiter/setup/resize.h"
 #include "arbiter/setup/revoke.h"
+#include "base/words.h"
 #include "service/classes.h"
 
 static int fail(const struct hf_error *error)
@@ -103,7 +105,7 @@ static int check_settings(const struct arbiter_options *options)
     if (!err)
         err = arbiter_check_listen(options, &error);
     if (!err)
-        err = peers_new(options, &peers, &error);
+        err = peers_new(options->arbiters, options->address, &peers, &error);
     peers_free(peers);
     if (!err && arbiter_needs_tls(options) && !arbiter_has_own_tls(options))
         err = arbiter_tls(options, &tls, &error);
@@ -111,6 +113,8 @@ static int check_settings(const struct arbiter_options *options)
     tls = NULL;
     if (!err)
         err = check_files(options, &error);
+    if (!err)
+        err = arbiter_access_load_cas(options->access, &error);
     if (!err && options->etcd_certificate && options->etcd_key)
         err = hf_tls_new(
             &(struct hf_tls_files){.chain = options->etcd_certificate,
@@ -131,7 +135,8 @@ static int run_command(struct arbiter_options *options,
                        const struct hf_opts *opts)
 {
     const char *command = opts->operand_count ? opts->operands[0] : "";
-    bool sets_up = !strcmp(command, "bootstrap") || !strcmp(command, "join");
+    bool sets_up =
+        hf_word_index("bootstrap join add remove", " ", command) >= 0;
     bool takes_dry_run = sets_up || !strcmp(command, "revoke");
     struct hf_error error;
     enum hf_err err;
@@ -158,6 +163,10 @@ static int run_command(struct arbiter_options *options,
                                 (size_t)opts->operand_count - 2, &error);
     else if (strcmp(command, "join") == 0 && opts->operand_count == 2)
         err = arbiter_join(opts->operands[1], options->is_dry_run, &error);
+    else if (strcmp(command, "add") == 0 && opts->operand_count == 2)
+        err = arbiter_add(options, opts->operands[1], &error);
+    else if (strcmp(command, "remove") == 0 && opts->operand_count == 2)
+        err = arbiter_remove(options, opts->operands[1], &error);
     else
         err = hf_error_set(&error, HF_ERR_USAGE,
                            "\"%.64s\": the commands are \"enroll HOST\", "
@@ -182,8 +191,7 @@ int main(int argc, char **argv)
         return fail(&error);
     if (opts.action != HF_OPTS_RUN)
         return print_help(&opts);
-    if (arbiter_config_read(&config, &options, &error) ||
-        arbiter_check_proxies(options.proxies, &error))
+    if (arbiter_config_read(&config, &options, &error))
         status = fail(&error);
     else
         status = run_command(&options, &opts);

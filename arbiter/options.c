@@ -22,6 +22,8 @@ static const char *const usages[] = {
     "revoke HOST [OPTION]...",
     "bootstrap NAME HOST HOST HOST [HOST HOST] [--dry-run]",
     "join FILE [--dry-run]",
+    "add HOST [--dry-run]",
+    "remove HOST [--dry-run]",
     NULL};
 
 static const enum hf_err errors[] = {HF_ERR_USAGE, HF_ERR_UNAVAILABLE,
@@ -37,7 +39,8 @@ const struct hf_tool arbiter_tool = {
     .intro = "Without a command, the arbiter runs as the lock server. enroll "
              "makes the credentials of a client host, and revoke withdraws "
              "them. bootstrap prepares a cluster of three or five servers, "
-             "and join sets up one of those servers.",
+             "and join sets up one of those servers. add prints the join file "
+             "for one more server, and remove takes a server out.",
     .manual = "arbiter(8)",
     .usages = usages,
     .options = rows,

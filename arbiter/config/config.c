@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arbiter/config/access_file.h"
 #include "arbiter/config/config_map.h"
-#include "arbiter/config/issuers.h"
 #include "arbiter/config/persons.h"
 #include "base/fnv.h"
 #include "base/proc.h"
@@ -53,21 +53,11 @@ struct setting {
 static const struct setting settings[] = {
     LIST_OF(store, "a URL", "sqlite:" ARBITER_DATABASE),
     LIST_OF(listen, "an address", NULL),
-    LIST_OF(proxies, "a name", NULL),
     {.path = "address", .offset = AT(address)},
     LIST_OF(arbiters, "an address", NULL),
     {.path = "classes", .offset = AT(classes)},
     {.path = "persons", .kind = PERSONS},
     {.path = "readers", .kind = READERS},
-    {.path = "oidc.issuer", .offset = AT(oidc.issuer)},
-    {.path = "oidc.client", .offset = AT(oidc.client)},
-    {.path = "oidc.algorithm",
-     .offset = AT(oidc.algorithm),
-     .default_text = "RS256"},
-    {.path = "oidc.claim", .offset = AT(oidc.claim), .default_text = "sub"},
-    {.path = "oidc.scope",
-     .offset = AT(oidc.scope),
-     .default_text = "openid profile email"},
     {.path = "tls.certificate", .offset = AT(certificate)},
     {.path = "tls.key", .offset = AT(key)},
     {.path = "tls.client_ca", .offset = AT(client_ca)},
@@ -242,9 +232,9 @@ static enum hf_err read_group(struct arbiter_config *config, const char *group,
         size_t i = 0;
         bool is_group = false;
 
-        /* config_map.c and issuers.c read these three settings. */
-        if (!*group &&
-            hf_word_index("clusters tiers kubernetes", " ", node->name) >= 0)
+        /* config_map.c and access_file.c read these settings. */
+        if (!*group && hf_word_index("clusters tiers oidc kubernetes proxies",
+                                     " ", node->name) >= 0)
             continue;
         for (; i < SETTINGS; i++) {
             const char *rest = path_within_group(&settings[i], group);
@@ -304,7 +294,7 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
     hf_buf_init(&config->store, LIST_BYTES_MAX);
     hf_buf_init(&config->arbiters, LIST_BYTES_MAX);
     hf_buf_init(&config->listen, LIST_BYTES_MAX);
-    hf_buf_init(&config->proxies, LIST_BYTES_MAX);
+    options->access = &config->access;
     err = read_file(config, path, options->config != NULL, options, error);
     for (size_t i = 0; i < SETTINGS && !err; i++) {
         const struct setting *setting = &settings[i];
@@ -321,8 +311,9 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
             number->number = setting->default_number;
         }
     }
-    if (!err && config->yaml.root)
-        err = arbiter_config_issuers(&config->yaml, options, error);
+    if (!err)
+        err = arbiter_access_read(&config->yaml, options->proxies,
+                                  &config->access, error);
     return err;
 }
 
@@ -342,5 +333,5 @@ void arbiter_config_clear(struct arbiter_config *config)
     hf_buf_clear(&config->store);
     hf_buf_clear(&config->arbiters);
     hf_buf_clear(&config->listen);
-    hf_buf_clear(&config->proxies);
+    free(config->access.issuers);
 }

@@ -7,35 +7,13 @@
 #define ARBITER_CONFIG_H
 
 #include "api/shard_map.h"
+#include "arbiter/config/access.h"
 #include "base/yaml.h"
 #include "cli/opts.h"
 
 #define ARBITER_CONFIG "/etc/holdfast/arbiter.yaml"
 #define ARBITER_DEFAULT_LISTEN "unix:/run/holdfast-arbiter/socket"
 #define ARBITER_DATABASE "/var/lib/holdfast-arbiter/lock.db"
-
-enum { ARBITER_KUBERNETES_MAX = 16 };
-
-/* The settings for one issuer of tokens: either the OpenID Connect provider at
- * which people log in, or a Kubernetes cluster. They can be set only in the
- * configuration file. `issuer` is NULL if no issuer is configured. */
-struct arbiter_oidc_options {
-    const char *issuer;
-    const char *client; /* the audience that tokens must name */
-    const char *algorithm;
-    /* These two are used only for the login provider. */
-    const char *claim; /* the claim that contains the user's name */
-    const char *scope;
-    /* The remaining members are used only for a Kubernetes cluster. */
-    const char *name;
-    /* The URL of the cluster's JSON Web Key Set. If NULL, the URL is found by
-     * OpenID Connect discovery. */
-    const char *keys;
-    /* The CA file for fetching the keys. If NULL, the system's CAs are used. */
-    const char *ca;
-    /* The list of namespaces whose pods may use the arbiter. */
-    const struct hf_yaml_node *namespaces;
-};
 
 /* All settings. options.def describes those of the command line, and the table
  * in config.c those of the file. */
@@ -51,7 +29,7 @@ struct arbiter_options {
     const char *certificate;
     const char *key;
     const char *client_ca;
-    const char *proxies; /* identities, separated by commas */
+    const char *proxies; /* only from the command line; see `access` */
     const char *etcd_prefix;
     const char *etcd_state;
     const char *etcd_ca;
@@ -61,9 +39,9 @@ struct arbiter_options {
     const char *etcd_password_file;
     const struct hf_yaml_node *persons; /* set only in the file; may be NULL */
     const struct hf_yaml_node *readers; /* set only in the file; may be NULL */
-    struct arbiter_oidc_options oidc;
-    struct arbiter_oidc_options kubernetes[ARBITER_KUBERNETES_MAX];
-    size_t kubernetes_count;
+    /* What this arbiter's own settings say. The policy overrides it; see
+     * policy_access. */
+    struct arbiter_access *access;
     struct hf_opt_number connections;
     struct hf_opt_number operations;
     struct hf_opt_number identity_connections;
@@ -93,7 +71,7 @@ struct arbiter_config {
     struct hf_buf store;
     struct hf_buf arbiters;
     struct hf_buf listen;
-    struct hf_buf proxies;
+    struct arbiter_access access;
 };
 
 /*

@@ -127,24 +127,3 @@ enum hf_err arbiter_public_address(const struct arbiter_options *options,
                         "address: \"%.200s\" is not NAME:PORT",
                         options->address);
 }
-
-enum hf_err arbiter_all_addresses(const struct arbiter_options *options,
-                                  struct hf_buf *to, struct hf_error *error)
-{
-    struct arbiter_address address;
-
-    if (arbiter_public_address(options, &address, error))
-        return error->code;
-    if (!address.port)
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            "other hosts cannot reach this arbiter: add an "
-                            "address such as https:0.0.0.0:7420 to \"listen\" "
-                            "in " ARBITER_CONFIG);
-    if (options->arbiters)
-        (void)hf_buf_add_str(to, options->arbiters);
-    else if (strchr(address.name, ':'))
-        (void)hf_buf_printf(to, "[%s]:%u", address.name, address.port);
-    else
-        (void)hf_buf_printf(to, "%s:%u", address.name, address.port);
-    return HF_ERR_OK;
-}

@@ -52,10 +52,5 @@ struct arbiter_address {
 enum hf_err arbiter_public_address(const struct arbiter_options *options,
                                    struct arbiter_address *address,
                                    struct hf_error *error);
-/* Append the arbiter addresses that an enrolled host should use, as
- * "NAME:PORT,NAME:PORT". These are the setting "arbiters" if it is set, and
- * otherwise the address of this arbiter. Error: CONFIG. */
-enum hf_err arbiter_all_addresses(const struct arbiter_options *options,
-                                  struct hf_buf *to, struct hf_error *error);
 
 #endif

@@ -55,14 +55,16 @@ static void check_snapshot(const struct daemon *daemon,
                       hf_duration_print(hf_span_ms(age * 1000)).text);
 }
 
-static void check_issuer(const struct arbiter_oidc *issuer, const char *prefix,
-                         const char *name, struct hf_health *health)
+static void check_issuer(const struct arbiter_oidc *issuer,
+                         struct hf_health *health)
 {
+    const char *name = issuer->options.name;
+
     hf_health_add(health, "issuer", "",
                   issuer->has_failed ? HF_CHECK_WARNING : HF_CHECK_OK,
                   "its tokens are refused, or will be within an hour; see the "
                   "log of that arbiter",
-                  "%s%s%s", prefix, name,
+                  "%s%s%s", *name ? HF_POD_PREFIX : "oidc", name,
                   issuer->has_failed ? " is unreachable" : "");
 }
 
@@ -115,11 +117,8 @@ void daemon_run_checks(struct arbiter_platform *platform,
     }
     if (daemon->tls)
         check_certificates(daemon, health);
-    if (options->oidc.issuer)
-        check_issuer(&daemon->oidc, "", "oidc", health);
-    for (size_t i = 0; i < options->kubernetes_count; i++)
-        check_issuer(&daemon->kubernetes[i], HF_POD_PREFIX,
-                     options->kubernetes[i].name, health);
+    for (size_t i = 0; i < daemon->issuers.count; i++)
+        check_issuer(daemon->issuers.at[i], health);
     check_reload(daemon, health);
     check_connections(daemon, health);
     peers_check(daemon->peers, health);

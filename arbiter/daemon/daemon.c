@@ -10,7 +10,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/wire.h"
+#include "arbiter/config/access_file.h"
 #include "arbiter/daemon/checks.h"
+#include "arbiter/daemon/membership.h"
 #include "arbiter/daemon/store.h"
 #include "arbiter/daemon/worker.h"
 #include "arbiter/identity/identity.h"
@@ -18,6 +21,8 @@
 #include "arbiter/net/tls_name.h"
 #include "arbiter/node/metrics.h"
 #include "service/names.h"
+
+enum { HEADERS_MAX = 8 }; /* in an answer of the node */
 
 static struct daemon *daemon_of(struct arbiter_platform *platform)
 {
@@ -31,9 +36,19 @@ static void answer(struct arbiter_platform *platform,
                    const struct hf_http_header *headers,
                    const struct hf_buf *body, struct hf_time now)
 {
+    const char *arbiters =
+        membership_announcement(daemon_of(platform), exchange, status);
+    struct hf_http_header all[HEADERS_MAX + 2] = {
+        {HF_ARBITERS_HEADER, arbiters}};
+
+    for (size_t i = 0; arbiters && headers && headers[i].name; i++) {
+        hf_assert(i < HEADERS_MAX);
+        all[i + 1] = headers[i];
+    }
     arbiter_expiry_check_client(&daemon_of(platform)->expiry, exchange->peer,
                                 platform->sys->wall(platform->sys));
-    hf_exchange_answer(exchange, status, headers, body->data, body->size, now);
+    hf_exchange_answer(exchange, status, arbiters ? all : headers, body->data,
+                       body->size, now);
 }
 
 static void mark_long_poll(struct arbiter_platform *platform,
@@ -99,7 +114,7 @@ static enum hf_err verify_login(struct arbiter_platform *platform,
                                 char identity[HF_IDENTITY_SIZE],
                                 struct hf_buf *names, struct hf_error *error)
 {
-    return arbiter_oidc_verify(&daemon_of(platform)->oidc, platform->sys,
+    return arbiter_oidc_verify(&daemon_of(platform)->issuers, platform->sys,
                                header, identity, names, error);
 }
 
@@ -108,11 +123,8 @@ static enum hf_err verify_pod(struct arbiter_platform *platform,
                               char identity[HF_IDENTITY_SIZE],
                               struct hf_error *error)
 {
-    struct daemon *daemon = daemon_of(platform);
-
-    return arbiter_oidc_verify_pod(daemon->kubernetes,
-                                   daemon->options->kubernetes_count,
-                                   platform->sys, header, identity, error);
+    return arbiter_oidc_verify_pod(&daemon_of(platform)->issuers, platform->sys,
+                                   header, identity, error);
 }
 
 /* ---- files, threads and the log ------------------------------------------ */
@@ -122,7 +134,8 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
                                      struct hf_error *error)
 {
     const struct arbiter_options *options = daemon_of(platform)->options;
-    struct arbiter_options settings = {.config = options->config};
+    struct arbiter_options settings = {.config = options->config,
+                                       .proxies = options->proxies};
     struct arbiter_member *members = NULL;
     size_t member_count = 0;
     struct arbiter_config config;
@@ -132,10 +145,14 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
     hf_classes_init(&classes, platform->sys, options->classes);
     if (!err)
         err = hf_classes_read_all(&classes, NULL, error);
+    if (!err)
+        err = arbiter_access_load_cas(&config.access, error);
     if (!err) {
         bool has_members = arbiter_members(settings.persons, settings.readers,
                                            &members, &member_count);
 
+        to->access = config.access;
+        config.access.issuers = NULL;
         if (!policy_document_fill(to, &classes.known, members, member_count) ||
             !has_members) {
             policy_document_clear(to);
@@ -207,16 +224,14 @@ static void print_issuers(const struct daemon *daemon, struct hf_buf *to)
     metrics_head(
         to, "issuer_unreachable", "gauge",
         "1 if the last try to get the keys of an issuer of tokens has failed.");
-    if (daemon->options->oidc.issuer)
-        (void)hf_buf_printf(to,
-                            "holdfast_issuer_unreachable{issuer=\"oidc\"} %d\n",
-                            daemon->oidc.has_failed);
-    for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
+    for (size_t i = 0; i < daemon->issuers.count; i++) {
+        const struct arbiter_oidc *issuer = daemon->issuers.at[i];
+        const char *name = issuer->options.name;
+
         (void)hf_buf_printf(
-            to,
-            "holdfast_issuer_unreachable{issuer=\"" HF_POD_PREFIX "%s\"} %d\n",
-            daemon->options->kubernetes[i].name,
-            daemon->kubernetes[i].has_failed);
+            to, "holdfast_issuer_unreachable{issuer=\"%s%s\"} %d\n",
+            *name ? HF_POD_PREFIX : "oidc", name, issuer->has_failed);
+    }
 }
 
 static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)

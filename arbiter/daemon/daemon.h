@@ -7,6 +7,7 @@
 #ifndef ARBITER_DAEMON_DAEMON_H
 #define ARBITER_DAEMON_DAEMON_H
 
+#include "arbiter/config/servers.h"
 #include "arbiter/daemon/cert_expiry.h"
 #include "arbiter/daemon/oidc.h"
 #include "arbiter/daemon/peers.h"
@@ -30,6 +31,11 @@ struct daemon {
     } stores[HF_CLUSTERS_MAX];
     size_t store_count;
 
+    /* The state of membership.h. */
+    bool follows_members;
+    char servers[ARBITER_LIST_MAX];  /* their names, or "" if unknown */
+    char arbiters[ARBITER_LIST_MAX]; /* the addresses to announce, or "" */
+
     struct hf_server *server;
     unsigned int connections_max;
     struct peers *peers; /* NULL if the settings list no arbiters */
@@ -41,9 +47,9 @@ struct daemon {
      * been logged. */
     struct hf_error tls_trouble;
     struct hf_time tls_trouble_due;
-    struct arbiter_oidc oidc;
-    /* In the same order as options->kubernetes. */
-    struct arbiter_oidc kubernetes[ARBITER_KUBERNETES_MAX];
+    struct arbiter_issuers issuers;
+    /* The time of the policy that `issuers` is from, or -1. */
+    int64_t issuers_at_ms;
     struct arbiter_expiry expiry;
     int worker_event; /* an eventfd that worker threads use to wake the loop */
     bool is_draining;

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/json_parse.h"
+#include "base/words.h"
 
 enum { TOKEN_MAX = 12 * 1024, HEADER_MAX = 1024, DEPTH_MAX = 64 };
 /* The tolerated difference between the clocks of the issuer and the arbiter. */
@@ -134,7 +135,7 @@ static bool is_signed(const json_t *jws, const json_t *key)
 
 /* Return why the token's header is not acceptable, or NULL if it is. The other
  * static check_* functions in this file return their result in the same way. */
-static const char *check_header(const struct arbiter_oidc_options *rules,
+static const char *check_header(const struct arbiter_issuer *rules,
                                 const json_t *header)
 {
     const json_t *type = json_object_get(header, "typ");
@@ -202,7 +203,7 @@ static bool is_name(const char *name)
     return !*name;
 }
 
-static const char *check_login_claims(const struct arbiter_oidc_options *rules,
+static const char *check_login_claims(const struct arbiter_issuer *rules,
                                       const json_t *claims, double now_s)
 {
     if (!json_is_object(claims))
@@ -221,7 +222,7 @@ static const char *check_login_claims(const struct arbiter_oidc_options *rules,
 /* Check that the token names a user. Returns the reason for refusing the token,
  * or NULL. A new login would produce a token with the same fault, so each
  * reason also tells the user what to fix first. */
-static const char *check_user(const struct arbiter_oidc_options *rules,
+static const char *check_user(const struct arbiter_issuer *rules,
                               const json_t *claims)
 {
     if (!is_name(json_string_value(json_object_get(claims, rules->claim))))
@@ -244,7 +245,7 @@ static void add_groups(const json_t *groups, struct hf_buf *names)
     }
 }
 
-enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
+enum hf_err arbiter_jwt_check(const struct arbiter_issuer *rules,
                               const json_t *keys, const char *token,
                               struct hf_wall now,
                               char identity[HF_IDENTITY_SIZE],
@@ -304,21 +305,20 @@ bool arbiter_jwt_claims_issuer(const char *token, const char *issuer)
     return is_same;
 }
 
-static bool is_admitted(const struct arbiter_oidc_options *cluster,
+static bool is_admitted(const struct arbiter_issuer *cluster,
                         const char *namespace, size_t size)
 {
-    for (const struct hf_yaml_node *at = cluster->namespaces->first; at;
-         at = at->next) {
-        if (at->size == size && memcmp(at->text, namespace, size) == 0)
-            return true;
-    }
-    return false;
+    char name[64];
+
+    return (size_t)snprintf(name, sizeof(name), "%.*s", (int)size, namespace) <
+               sizeof(name) &&
+           hf_word_index(cluster->namespaces, ",", name) >= 0;
 }
 
 /* Derive `identity` from the token's subject, which has the form
  * "system:serviceaccount:NAMESPACE:ACCOUNT". Returns why the subject is not
  * acceptable, or NULL. */
-static const char *identify_pod(const struct arbiter_oidc_options *cluster,
+static const char *identify_pod(const struct arbiter_issuer *cluster,
                                 const char *subject,
                                 char identity[HF_IDENTITY_SIZE])
 {
@@ -342,7 +342,7 @@ static const char *identify_pod(const struct arbiter_oidc_options *cluster,
     return NULL;
 }
 
-static const char *check_pod_claims(const struct arbiter_oidc_options *cluster,
+static const char *check_pod_claims(const struct arbiter_issuer *cluster,
                                     const json_t *claims, double now_s,
                                     char identity[HF_IDENTITY_SIZE])
 {
@@ -358,7 +358,7 @@ static const char *check_pod_claims(const struct arbiter_oidc_options *cluster,
         cluster, json_string_value(json_object_get(claims, "sub")), identity);
 }
 
-enum hf_err arbiter_jwt_check_pod(const struct arbiter_oidc_options *cluster,
+enum hf_err arbiter_jwt_check_pod(const struct arbiter_issuer *cluster,
                                   const json_t *keys, const char *token,
                                   struct hf_wall now,
                                   char identity[HF_IDENTITY_SIZE],

@@ -26,7 +26,7 @@ void arbiter_jwt_keys_free(struct json_t *keys);
  * NULL. Errors: DENIED (the token is invalid), SUSPENDED (its signing key is
  * not among `keys`).
  */
-enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
+enum hf_err arbiter_jwt_check(const struct arbiter_issuer *rules,
                               const struct json_t *keys, const char *token,
                               struct hf_wall now,
                               char identity[HF_IDENTITY_SIZE],
@@ -37,7 +37,7 @@ bool arbiter_jwt_claims_issuer(const char *token, const char *issuer);
 /* Like arbiter_jwt_check, for the token of a pod. Sets `identity` to
  * "kubernetes:CLUSTER/NAMESPACE/ACCOUNT". The identity is also set after the
  * error SUSPENDED, but is then only an unverified claim. */
-enum hf_err arbiter_jwt_check_pod(const struct arbiter_oidc_options *cluster,
+enum hf_err arbiter_jwt_check_pod(const struct arbiter_issuer *cluster,
                                   const struct json_t *keys, const char *token,
                                   struct hf_wall now,
                                   char identity[HF_IDENTITY_SIZE],

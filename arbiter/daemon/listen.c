@@ -50,8 +50,7 @@ enum hf_err arbiter_tls(const struct arbiter_options *options,
         .chain = options->certificate,
         .key = options->key,
         .client_ca = options->client_ca,
-        /* Pods authenticate with a token instead of a certificate. */
-        .is_required = !options->kubernetes_count,
+        .is_required = true,
     };
 
     if (arbiter_has_own_tls(options))

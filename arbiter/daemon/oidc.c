@@ -33,10 +33,9 @@ enum { TEXT_MAX = 512 * 1024 };
  * errno. */
 static int spawn_fetcher(struct arbiter_oidc *oidc, char *path)
 {
-    const struct arbiter_oidc_options *options = oidc->options;
-    const char *const words[] = {path, options->issuer,
-                                 options->keys ? options->keys : "",
-                                 options->ca ? options->ca : "", NULL};
+    const struct arbiter_issuer *options = &oidc->options;
+    const char *const words[] = {path, options->issuer, options->keys,
+                                 options->ca, NULL};
     posix_spawn_file_actions_t actions;
     int errnum = posix_spawn_file_actions_init(&actions);
 
@@ -81,12 +80,12 @@ static void end_fetch(struct arbiter_oidc *oidc, struct hf_time now)
     ssize_t size = text ? pread(oidc->output, text, TEXT_MAX, 0) : -1;
     const char *child_output = size > 0 ? text : "no answer";
     struct json_t *keys = arbiter_jwt_keys_new(
-        child_output, strlen(child_output), oidc->options->algorithm);
+        child_output, strlen(child_output), oidc->options.algorithm);
 
     if (keys) {
         if (!oidc->keys || oidc->has_failed)
             arbiter_log(ARBITER_NOTICE, "oidc: got the keys of %s",
-                        oidc->options->issuer);
+                        oidc->options.issuer);
         arbiter_jwt_keys_free(oidc->keys);
         oidc->keys = keys;
         oidc->keys_until = hf_time_add(now, KEYS_LIFETIME);
@@ -101,10 +100,8 @@ static void end_fetch(struct arbiter_oidc *oidc, struct hf_time now)
     oidc->child = 0;
 }
 
-struct hf_time arbiter_oidc_tick(struct arbiter_oidc *oidc, struct hf_time now)
+static struct hf_time tick_issuer(struct arbiter_oidc *oidc, struct hf_time now)
 {
-    if (!oidc->options->issuer)
-        return HF_TIME_NEVER;
     if (oidc->child && waitpid(oidc->child, NULL, WNOHANG) != 0)
         end_fetch(oidc, now);
     if (!oidc->child && hf_time_reached(oidc->fetch_at, now))
@@ -112,7 +109,19 @@ struct hf_time arbiter_oidc_tick(struct arbiter_oidc *oidc, struct hf_time now)
     return oidc->child ? hf_time_add(now, CHILD_POLL_EVERY) : oidc->fetch_at;
 }
 
-void arbiter_oidc_clear(struct arbiter_oidc *oidc)
+struct hf_time arbiter_oidc_tick(struct arbiter_issuers *issuers,
+                                 struct hf_time now)
+{
+    struct hf_time at = HF_TIME_NEVER;
+
+    for (size_t i = 0; i < issuers->count; i++)
+        at = hf_time_min(at, tick_issuer(issuers->at[i], now));
+    return at;
+}
+
+/* ---- the list of issuers ------------------------------------------------- */
+
+static void free_issuer(struct arbiter_oidc *oidc)
 {
     if (oidc->child) {
         (void)kill(oidc->child, SIGKILL);
@@ -120,6 +129,52 @@ void arbiter_oidc_clear(struct arbiter_oidc *oidc)
         (void)close(oidc->output);
     }
     arbiter_jwt_keys_free(oidc->keys);
+    free(oidc);
+}
+
+void arbiter_oidc_clear(struct arbiter_issuers *issuers)
+{
+    while (issuers->count)
+        free_issuer(issuers->at[--issuers->count]);
+}
+
+/* Take the issuer whose keys also serve for `wanted` out of `old`. Returns NULL
+ * if there is none. */
+static struct arbiter_oidc *take_same_keys(struct arbiter_issuers *old,
+                                           const struct arbiter_issuer *wanted)
+{
+    for (size_t i = 0; i < old->count; i++) {
+        struct arbiter_oidc *oidc = old->at[i];
+
+        if (strcmp(oidc->options.issuer, wanted->issuer) == 0 &&
+            strcmp(oidc->options.keys, wanted->keys) == 0 &&
+            strcmp(oidc->options.ca, wanted->ca) == 0 &&
+            strcmp(oidc->options.algorithm, wanted->algorithm) == 0) {
+            old->at[i] = old->at[--old->count];
+            return oidc;
+        }
+    }
+    return NULL;
+}
+
+bool arbiter_oidc_update(struct arbiter_issuers *issuers,
+                         const struct arbiter_access *access)
+{
+    struct arbiter_issuers old = *issuers;
+
+    issuers->count = 0;
+    for (size_t i = 0; i < access->issuer_count; i++) {
+        struct arbiter_oidc *oidc = take_same_keys(&old, &access->issuers[i]);
+
+        if (!oidc)
+            oidc = calloc(1, sizeof(*oidc));
+        if (!oidc)
+            continue;
+        oidc->options = access->issuers[i];
+        issuers->at[issuers->count++] = oidc;
+    }
+    arbiter_oidc_clear(&old);
+    return issuers->count == access->issuer_count;
 }
 
 /* ---- requests ------------------------------------------------------------ */
@@ -143,24 +198,29 @@ static const struct json_t *usable_keys(const struct arbiter_oidc *oidc,
                                                                : oidc->keys;
 }
 
-enum hf_err arbiter_oidc_verify(struct arbiter_oidc *oidc, struct hf_sys *sys,
-                                const char *header,
+enum hf_err arbiter_oidc_verify(struct arbiter_issuers *issuers,
+                                struct hf_sys *sys, const char *header,
                                 char identity[HF_IDENTITY_SIZE],
                                 struct hf_buf *names, struct hf_error *error)
 {
     const char *token = token_in(header);
+    struct arbiter_oidc *oidc = NULL;
     enum hf_err err;
 
-    if (!oidc->options->issuer)
+    for (size_t i = 0; i < issuers->count; i++) {
+        if (!issuers->at[i]->options.name[0])
+            oidc = issuers->at[i];
+    }
+    if (!oidc)
         return hf_error_set(error, HF_ERR_DENIED,
                             "this arbiter takes no such login, because its "
-                            "arbiter.yaml lacks the setting oidc; add that, or "
+                            "policy lacks the setting oidc; add that, or "
                             "run lockctl logout");
     if (!token)
         return hf_error_set(
             error, HF_ERR_DENIED,
             "the arbiter takes no such login; run lockctl logout");
-    err = arbiter_jwt_check(oidc->options, usable_keys(oidc, sys), token,
+    err = arbiter_jwt_check(&oidc->options, usable_keys(oidc, sys), token,
                             sys->wall(sys), identity, names, error);
     if (err != HF_ERR_SUSPENDED)
         return err;
@@ -170,24 +230,26 @@ enum hf_err arbiter_oidc_verify(struct arbiter_oidc *oidc, struct hf_sys *sys,
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
                         "provider unreachable: the arbiter cannot get the keys "
                         "of %s to check your login; see its log",
-                        oidc->options->issuer);
+                        oidc->options.issuer);
 }
 
-enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
+enum hf_err arbiter_oidc_verify_pod(struct arbiter_issuers *issuers,
                                     struct hf_sys *sys, const char *header,
                                     char identity[HF_IDENTITY_SIZE],
                                     struct hf_error *error)
 {
     const char *token = token_in(header);
 
-    for (size_t i = 0; token && i < count; i++) {
-        struct arbiter_oidc *cluster = &clusters[i];
+    for (size_t i = 0; token && i < issuers->count; i++) {
+        struct arbiter_oidc *cluster = issuers->at[i];
         enum hf_err err;
 
-        if (!arbiter_jwt_claims_issuer(token, cluster->options->issuer))
+        if (!cluster->options.name[0] ||
+            !arbiter_jwt_claims_issuer(token, cluster->options.issuer))
             continue;
-        err = arbiter_jwt_check_pod(cluster->options, usable_keys(cluster, sys),
-                                    token, sys->wall(sys), identity, error);
+        err =
+            arbiter_jwt_check_pod(&cluster->options, usable_keys(cluster, sys),
+                                  token, sys->wall(sys), identity, error);
         if (err != HF_ERR_SUSPENDED)
             return err;
         cluster->fetch_at = cluster->not_before;

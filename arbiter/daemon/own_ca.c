@@ -6,6 +6,7 @@
 #include "arbiter/daemon/own_ca.h"
 
 #include "arbiter/config/paths.h"
+#include "arbiter/config/servers.h"
 #include "arbiter/daemon/daemon.h"
 #include "arbiter/net/tls_ca.h"
 
@@ -28,7 +29,8 @@ static enum hf_err print_join_token(struct arbiter_platform *platform,
     memcpy(line.secret, secret, sizeof(line.secret));
     if (arbiter_tls_folder(options_of(platform), folder, error) ||
         hf_tls_ca_fingerprint(folder, line.ca_fingerprint, error) ||
-        arbiter_all_addresses(options_of(platform), &addresses, error))
+        servers_addresses(options_of(platform), platform->servers, &addresses,
+                          error))
         err = error->code;
     line.addresses = addresses.data;
     if (!err && (addresses.failed || !hf_join_line_print(&line, to)))

@@ -48,22 +48,22 @@ static enum hf_err read_addresses(const char *list, struct hf_endpoint_list *to,
     return err;
 }
 
-enum hf_err peers_new(const struct arbiter_options *options,
+enum hf_err peers_new(const char *addresses, const char *own_address,
                       struct peers **made, struct hf_error *error)
 {
     struct peers *peers;
 
     *made = NULL;
-    if (!options->arbiters)
+    if (!addresses)
         return HF_ERR_OK;
     *made = peers = calloc(1, sizeof(*peers));
     if (!peers)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    peers->own_address = options->address;
+    peers->own_address = own_address;
     peers->epoll = epoll_create1(EPOLL_CLOEXEC);
     for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++)
         peers->connections[i].fd = -1;
-    if (read_addresses(options->arbiters, &peers->named, error))
+    if (read_addresses(addresses, &peers->named, error))
         return error->code;
     peers->resolved = peers->named;
     if (peers->epoll >= 0)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds out whether the arbiters in the setting "arbiters" are running, by
+ * Finds out whether the other arbiters are running, by
  * opening a TCP connection to each of them every few seconds. The result is
  * only reported; no lock depends on it. An arbiter that hangs still accepts
  * connections, and is left to the watchdog of systemd. No function blocks.
@@ -13,10 +13,11 @@
 
 struct peers;
 
-/* Set *peers to a new object, or to NULL if the settings list no arbiters. The
- * other functions accept NULL. `options` must outlive the object. Call
- * peers_free also after an error. Errors: CONFIG, NOMEM. */
-enum hf_err peers_new(const struct arbiter_options *options,
+/* Set *peers to a new object for `addresses` ("NAME:PORT,..."), or to NULL if
+ * that is NULL. The other functions accept NULL. `own_address` may be NULL, and
+ * must outlive the object. Call peers_free also after an error. Errors: CONFIG,
+ * NOMEM. */
+enum hf_err peers_new(const char *addresses, const char *own_address,
                       struct peers **peers, struct hf_error *error);
 void peers_free(struct peers *peers);
 /* Do the work that is due. Returns when to call this again. */

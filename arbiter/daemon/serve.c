@@ -18,6 +18,7 @@
 #include "arbiter/config/paths.h"
 #include "arbiter/daemon/daemon.h"
 #include "arbiter/daemon/listen.h"
+#include "arbiter/daemon/membership.h"
 #include "arbiter/daemon/own_ca.h"
 #include "arbiter/daemon/sd_notify.h"
 #include "arbiter/daemon/store.h"
@@ -113,6 +114,23 @@ static unsigned int allow_connections(int64_t wanted)
     return (unsigned int)wanted;
 }
 
+/* If the policy has changed, use its issuers of tokens. */
+static void follow_policy(struct daemon *daemon)
+{
+    int64_t at_ms;
+    const struct arbiter_access *access =
+        arbiter_node_access(daemon->node, &at_ms);
+
+    if (at_ms == daemon->issuers_at_ms)
+        return;
+    if (arbiter_oidc_update(&daemon->issuers, access))
+        daemon->issuers_at_ms = at_ms;
+    /* Pods authenticate with a token instead of a certificate. */
+    if (daemon->tls && !arbiter_has_own_tls(daemon->options))
+        hf_tls_require_certificate(daemon->tls,
+                                   !arbiter_access_admits_pods(access));
+}
+
 static enum hf_err start_daemon(struct daemon *daemon, struct hf_error *error)
 {
     const struct arbiter_options *options = daemon->options;
@@ -127,7 +145,7 @@ static enum hf_err start_daemon(struct daemon *daemon, struct hf_error *error)
         arbiter_policy_files(options, &files, error) ||
         arbiter_node_new(&daemon->platform, options, daemon->is_on_etcd, &files,
                          &daemon->node, error) ||
-        peers_new(options, &daemon->peers, error) || add_shards(daemon, error))
+        add_shards(daemon, error) || membership_start(daemon, error))
         return error->code;
     hf_server_options_init(&limits);
     limits.limits.body_bytes_max = HF_WIRE_REQUEST_MAX;
@@ -143,6 +161,7 @@ static enum hf_err start_daemon(struct daemon *daemon, struct hf_error *error)
         daemon->platform.ca = &daemon_ca_ops;
     if (!daemon->is_on_etcd)
         arbiter_store_mark_used(options);
+    follow_policy(daemon);
     return HF_ERR_OK;
 }
 
@@ -220,7 +239,7 @@ static void reload(struct daemon *daemon, const struct arbiter_notify *notify)
     }
     if (changed)
         arbiter_log(ARBITER_WARNING,
-                    "%s has changed: settings other than persons and readers "
+                    "%s has changed: settings other than those of the policy "
                     "need a restart",
                     changed);
     daemon->expiry.warned = 0;
@@ -302,15 +321,14 @@ static struct hf_time run_turn(struct daemon *daemon)
     while ((exchange = hf_server_next(daemon->server, now)))
         arbiter_node_receive(daemon->node, exchange, now);
     wake_at = arbiter_node_step(daemon->node);
+    membership_follow(daemon);
     for (size_t i = 0; i < daemon->store_count; i++)
         arbiter_store_notice(daemon->is_on_etcd, daemon->stores[i].label,
                              daemon->stores[i].store);
     wake_at = hf_time_min(wake_at, reload_changed_certificates(daemon, now));
     wake_at = hf_time_min(wake_at, peers_tick(daemon->peers, now));
-    wake_at = hf_time_min(wake_at, arbiter_oidc_tick(&daemon->oidc, now));
-    for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
-        wake_at = hf_time_min(wake_at,
-                              arbiter_oidc_tick(&daemon->kubernetes[i], now));
+    follow_policy(daemon);
+    wake_at = hf_time_min(wake_at, arbiter_oidc_tick(&daemon->issuers, now));
     return hf_time_min(wake_at, hf_server_wake_at(daemon->server));
 }
 
@@ -362,16 +380,14 @@ static void stop_daemon(struct daemon *daemon)
         hf_server_close(daemon->server);
     arbiter_node_close(daemon->node);
     peers_free(daemon->peers);
-    arbiter_oidc_clear(&daemon->oidc);
-    for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
-        arbiter_oidc_clear(&daemon->kubernetes[i]);
+    arbiter_oidc_clear(&daemon->issuers);
     hf_tls_free(daemon->tls);
 }
 
 int arbiter_serve(const struct arbiter_options *options)
 {
     struct daemon daemon = {.options = options,
-                            .oidc.options = &options->oidc,
+                            .issuers_at_ms = -1,
                             .is_on_etcd = arbiter_cluster(options) != NULL};
     struct arbiter_notify notify;
     struct hf_error error;
@@ -379,11 +395,9 @@ int arbiter_serve(const struct arbiter_options *options)
     int signals = open_signalfd();
     int status;
 
-    for (size_t i = 0; i < options->kubernetes_count; i++)
-        daemon.kubernetes[i].options = &options->kubernetes[i];
     hf_sys_init_real(&sys);
-    daemon.platform =
-        (struct arbiter_platform){&daemon_platform_ops, &sys, geteuid(), NULL};
+    daemon.platform = (struct arbiter_platform){
+        &daemon_platform_ops, &sys, geteuid(), NULL, daemon.servers};
     arbiter_notify_open(&notify);
     if (start_daemon(&daemon, &error)) {
         arbiter_log(ARBITER_ERROR, "%s", error.text);

@@ -73,12 +73,18 @@ static bool is_mentioned(const char *list, const char *name)
  * enroll such a name, because the enrolled host could pose as that server,
  * proxy or user. For example, if etcd trusted the arbiter's CA, etcd would
  * treat the name in the host's certificate as a user name. */
-static bool is_name_of_server(const struct arbiter_options *options,
+static bool is_name_of_server(const struct arbiter_context *context,
+                              const struct policy_document *policy,
                               const char *name)
 {
-    const char *const lists[] = {options->address,   options->arbiters,
-                                 options->store,     options->proxies,
-                                 options->etcd_user, "root,localhost"};
+    const struct arbiter_options *options = context->options;
+    const char *const lists[] = {options->address,
+                                 options->arbiters,
+                                 options->store,
+                                 context->platform->servers,
+                                 policy_access(context, policy)->proxies,
+                                 options->etcd_user,
+                                 "root,localhost"};
 
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         /* Skip the path of a SQLite store, whose components are not server
@@ -177,7 +183,8 @@ static enum hf_err prepare_enrollment(const struct dispatcher *dispatcher,
         return error->code;
     in->is_name_reserved =
         revoked_ms(dispatcher, name) ||
-        is_name_of_server(dispatcher->context->options, name) ||
+        is_name_of_server(dispatcher->context,
+                          policy_current(dispatcher->policy), name) ||
         has_special_rights(policy_current(dispatcher->policy), name);
     memcpy(in->host.token, in->token.id, sizeof(in->host.token));
     in->host.issued_ms = whole_second_ms(dispatcher) - BACKDATE_MS;

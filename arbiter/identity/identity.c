@@ -8,6 +8,7 @@
 
 #include "arbiter/config/config.h"
 
+#include "arbiter/policy/policy.h"
 #include "base/utc.h"
 #include "base/words.h"
 
@@ -67,6 +68,7 @@ static bool lacks_certificate(const struct hf_peer *peer)
 }
 
 enum hf_err identity_read_pod_token(const struct arbiter_context *context,
+                                    const struct policy_document *policy,
                                     struct hf_exchange *exchange,
                                     struct hf_error *error)
 {
@@ -76,7 +78,8 @@ enum hf_err identity_read_pod_token(const struct arbiter_context *context,
     enum hf_err err;
     uint64_t hash;
 
-    if (context->options->kubernetes_count && lacks_certificate(exchange->peer))
+    if (arbiter_access_admits_pods(policy_access(context, policy)) &&
+        lacks_certificate(exchange->peer))
         header = hf_http_header(exchange->request, "Authorization");
     if (!header) {
         pod->state = HF_POD_NONE;
@@ -174,7 +177,8 @@ int identity_authenticate(const struct arbiter_context *context,
         return 403;
     /* A proxy must always forward the identity of its client. If it could use
      * its own identity, all its clients would share that identity. */
-    if (is_named && hf_word_index(context->options->proxies, ",", to) >= 0)
+    if (is_named &&
+        hf_word_index(policy_access(context, policy)->proxies, ",", to) >= 0)
         return authenticate_forwarded(context, policy, header, to, error);
     if (header) {
         (void)hf_error_set(

@@ -22,6 +22,7 @@
  * result in exchange->pod. Call this first for each request. If the token could
  * not be verified, the errors are those of the platform's verify_pod. */
 enum hf_err identity_read_pod_token(const struct arbiter_context *context,
+                                    const struct policy_document *policy,
                                     struct hf_exchange *exchange,
                                     struct hf_error *error);
 /* Return whether a Kubernetes pod may send this kind of request while its token

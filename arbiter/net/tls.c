@@ -46,6 +46,21 @@ struct hf_tls_conn {
     int reads; /* attempts to read the socket in the current call of OpenSSL */
 };
 
+static void set_verify(const struct hf_tls *tls, SSL_CTX *context)
+{
+    SSL_CTX_set_verify(
+        context,
+        SSL_VERIFY_PEER |
+            (tls->is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+        NULL);
+}
+
+void hf_tls_require_certificate(struct hf_tls *tls, bool is_required)
+{
+    tls->is_required = is_required;
+    set_verify(tls, tls->context);
+}
+
 /* ---- files -------------------------------------------------------------- */
 
 /* Set `error` for a file that OpenSSL has rejected. The message uses the first
@@ -121,11 +136,7 @@ static enum hf_err load_client_ca(const struct hf_tls *tls, SSL_CTX *context,
                           error);
     }
     SSL_CTX_set_client_CA_list(context, names);
-    SSL_CTX_set_verify(
-        context,
-        SSL_VERIFY_PEER |
-            (tls->is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
-        NULL);
+    set_verify(tls, context);
     return HF_ERR_OK;
 }
 

@@ -32,6 +32,8 @@ struct hf_tls;
  * certificate), DENIED (it is not readable), NOMEM. */
 enum hf_err hf_tls_new(const struct hf_tls_files *files, struct hf_tls **tls,
                        struct hf_error *error);
+/* Change `is_required` for new connections. `tls` must have a `client_ca`. */
+void hf_tls_require_certificate(struct hf_tls *tls, bool is_required);
 /* Read the files again. New connections use the new contents, and existing
  * connections are not affected. The errors are those of hf_tls_new; after an
  * error the old certificates stay in use. */

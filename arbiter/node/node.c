@@ -46,6 +46,13 @@ int64_t arbiter_node_ttl_max_ms(const struct arbiter_node *node)
     return policy_ttl_max_ms(node->policy);
 }
 
+const struct arbiter_access *
+arbiter_node_access(const struct arbiter_node *node, int64_t *at_ms)
+{
+    *at_ms = policy_current(node->policy)->at_ms;
+    return policy_access(&node->context, policy_current(node->policy));
+}
+
 enum hf_err arbiter_node_add_shard(struct arbiter_node *node,
                                    const struct shard_setup *setup,
                                    struct hf_error *error)
@@ -102,7 +109,8 @@ static bool refuse_unenrolled(struct arbiter_node *node,
     enum hf_request_kind kind;
     unsigned int none = 0;
     struct hf_error error;
-    enum hf_err err = identity_read_pod_token(&node->context, exchange, &error);
+    enum hf_err err = identity_read_pod_token(
+        &node->context, policy_current(node->policy), exchange, &error);
 
     if (!identity_is_unenrolled(exchange))
         return false;

@@ -42,6 +42,10 @@ enum hf_err arbiter_node_new(struct arbiter_platform *platform,
 /* Return the longest TTL that a running job may have. A store needs this value
  * when it is opened. */
 int64_t arbiter_node_ttl_max_ms(const struct arbiter_node *node);
+/* Return the issuers and proxies that are in force, valid until the next step
+ * or reload. They change only if *at_ms, the time of the policy, changes. */
+const struct arbiter_access *
+arbiter_node_access(const struct arbiter_node *node, int64_t *at_ms);
 /* Add a shard. Shards must be added in the order of their names. The errors are
  * those of shard_list_add. */
 enum hf_err arbiter_node_add_shard(struct arbiter_node *node,

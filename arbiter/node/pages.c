@@ -155,7 +155,8 @@ static int send_login(struct arbiter_node *node, struct hf_exchange *exchange,
         {"Content-Type", "application/json"},
         {"Cache-Control", "no-store"},
         {NULL, NULL}};
-    const struct arbiter_oidc_options *options = &node->context.options->oidc;
+    const struct arbiter_issuer *options = arbiter_access_issuer(
+        policy_access(&node->context, policy_current(node->policy)), "");
     char identity[HF_IDENTITY_SIZE] = "";
     char *names = NULL;
     char *person;
@@ -163,7 +164,7 @@ static int send_login(struct arbiter_node *node, struct hf_exchange *exchange,
     struct hf_buf body = HF_BUF_INIT(PAGE_MAX);
     int status;
 
-    if (!options->issuer) {
+    if (!options) {
         (void)hf_error_set(
             error, HF_ERR_CONFIG,
             "the arbiter has no provider to log in at; see oidc in arbiter(8)");

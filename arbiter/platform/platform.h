@@ -178,6 +178,8 @@ struct arbiter_platform {
     /* NULL if the built-in CA is not in use, because the arbiter does not
      * listen on https or has its certificates from an external CA. */
     const struct arbiter_ca_ops *ca;
+    /* The names of the servers, separated by commas; NULL or "" if unknown. */
+    const char *servers;
 };
 
 #endif

@@ -2,12 +2,14 @@
 /* Decodes, searches and compares policy documents; see document.h. */
 #include "arbiter/policy/document.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "api/fields.h"
+#include "base/fnv.h"
 #include "service/class_file.h"
 #include "service/classes.h"
 
@@ -34,11 +36,19 @@ static const struct hf_field revocation_fields[] = {
 
 #define LIST(items, count, of)                                                 \
     HF_FIELD_LIST_AS(#items, struct policy_document, items, count, OPTIONAL, of)
+#define ACCESS(member, kind)                                                   \
+    HF_FIELD_AS(#member, struct policy_document, access.member, kind, OPTIONAL)
 const struct hf_field policy_document_fields[] = {
     HF_FIELD(struct policy_document, version, U64, ALWAYS),
     HF_FIELD(struct policy_document, at_ms, I64, ALWAYS),
     HF_FIELD(struct policy_document, by, TEXT, ALWAYS),
     LIST(classes, class_count, class_fields),
+    ACCESS(has_oidc, BOOL),
+    ACCESS(has_kubernetes, BOOL),
+    ACCESS(has_proxies, BOOL),
+    ACCESS(proxies, TEXT),
+    HF_FIELD_LIST_AS("issuers", struct policy_document, access.issuers,
+                     access.issuer_count, OPTIONAL, arbiter_issuer_fields),
     LIST(members, member_count, member_fields),
     LIST(revocations, revocation_count, revocation_fields),
     HF_FIELD(struct policy_document, ttl_max_ms, I64, OPTIONAL),
@@ -66,6 +76,7 @@ static const void *find_by_name(const char *name, const void *list,
 void policy_document_clear(struct policy_document *document)
 {
     free(document->classes);
+    free(document->access.issuers);
     free(document->members);
     free(document->revocations);
     memset(document, 0, sizeof(*document));
@@ -79,9 +90,11 @@ enum hf_err policy_document_decode(const struct hf_buf *text,
         hf_field_decode(policy_document_fields, text->size ? text->data : "",
                         text->size, to, error);
 
-    if (!err && to->class_count > HF_CLASSES_MAX) {
+    if (!err && (to->class_count > HF_CLASSES_MAX ||
+                 to->access.issuer_count > ARBITER_ISSUERS_MAX)) {
         policy_document_clear(to);
-        err = hf_error_set(error, HF_ERR_DAMAGED, "too many classes");
+        err =
+            hf_error_set(error, HF_ERR_DAMAGED, "too many classes or issuers");
     }
     if (err == HF_ERR_USAGE)
         err = error->code = HF_ERR_DAMAGED;
@@ -228,6 +241,73 @@ static bool compare_member(const char *identity,
                       after && after->is_reader ? "true" : "false");
 }
 
+/* Append the change of one setting. A value that is too long to show, such as a
+ * certificate, is shown by its size and a hash. */
+static bool compare_setting(const char *name, const char *field,
+                            const char *before, const char *after,
+                            struct hf_policy_out *to)
+{
+    const char *const values[2] = {before, after};
+    char shown[2][HF_CLASS_TEMPLATE_SIZE];
+
+    for (size_t i = 0; i < 2; i++) {
+        size_t size = strlen(values[i]);
+
+        if (size < sizeof(shown[i]))
+            snprintf(shown[i], sizeof(shown[i]), "%s",
+                     size ? values[i] : "(none)");
+        else
+            snprintf(shown[i], sizeof(shown[i]), "(%zu bytes, %016" PRIx64 ")",
+                     size, hf_fnv(HF_FNV_START, values[i], size));
+    }
+    return add_change(to, "setting", name, field, shown[0], shown[1]);
+}
+
+/* Append the changes to one issuer. Either `before` or `after` may be NULL. */
+static bool compare_issuer(const struct arbiter_issuer *before,
+                           const struct arbiter_issuer *after,
+                           struct hf_policy_out *to)
+{
+    const struct arbiter_issuer *issuer = after ? after : before;
+    char name[HF_IDENTITY_SIZE] = "oidc";
+
+    if (issuer->name[0])
+        snprintf(name, sizeof(name), "kubernetes.%s", issuer->name);
+    for (const struct hf_field *field = arbiter_issuer_fields; field->name;
+         field++) {
+        if (strcmp(field->name, "name") != 0 &&
+            !compare_setting(name, arbiter_issuer_setting(issuer, field),
+                             arbiter_issuer_text(before, field),
+                             arbiter_issuer_text(after, field), to))
+            return false;
+    }
+    return true;
+}
+
+static const char *source_of(const struct arbiter_access *access)
+{
+    return arbiter_access_is_set(access) ? "the policy" : "each arbiter.yaml";
+}
+
+static bool compare_access(const struct arbiter_access *before,
+                           const struct arbiter_access *after,
+                           struct hf_policy_out *to)
+{
+    bool is_complete =
+        compare_setting("oidc, kubernetes, proxies", "source",
+                        source_of(before), source_of(after), to) &&
+        compare_setting("proxies", "", before->proxies, after->proxies, to);
+
+    for (size_t i = 0; is_complete && i < before->issuer_count; i++)
+        if (!arbiter_access_issuer(after, before->issuers[i].name))
+            is_complete = compare_issuer(&before->issuers[i], NULL, to);
+    for (size_t i = 0; is_complete && i < after->issuer_count; i++)
+        is_complete = compare_issuer(
+            arbiter_access_issuer(before, after->issuers[i].name),
+            &after->issuers[i], to);
+    return is_complete;
+}
+
 const struct hf_class *
 policy_document_class(const struct policy_document *document, const char *name)
 {
@@ -284,5 +364,5 @@ bool policy_document_compare(const struct policy_document *before,
         is_complete = compare_member(after->members[i].identity,
                                      member_in(before, &after->members[i]),
                                      &after->members[i], to);
-    return is_complete;
+    return is_complete && compare_access(&before->access, &after->access, to);
 }

@@ -10,6 +10,7 @@
 
 #include "api/request.h"
 
+#include "arbiter/config/access.h"
 #include "arbiter/config/persons.h"
 #include "base/field.h"
 #include "core/core.h"
@@ -36,6 +37,7 @@ struct policy_document {
     size_t class_count;
     struct arbiter_member *members;
     size_t member_count;
+    struct arbiter_access access;
     /* A "policy apply" does not change the revocations, and no revocation is
      * ever removed. */
     struct hf_revocation *revocations;

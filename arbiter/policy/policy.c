@@ -23,6 +23,7 @@
 
 #include "api/fields.h"
 #include "api/wire.h"
+#include "arbiter/config/config.h"
 #include "arbiter/policy/announce.h"
 #include "core/record.h"
 
@@ -309,6 +310,12 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
 
     if (read_files(policy, next, error))
         return error->code;
+    if (current->version && policy->context->is_on_etcd &&
+        arbiter_access_check_complete(&current->access, &next->access, error))
+        return error->code;
+    /* Once the policy has these settings, it keeps them, even if all are empty.
+     * Otherwise what is left in some arbiter's file would count again. */
+    next->access.has_proxies |= arbiter_access_is_set(&current->access);
     next->version = current->version + 1;
     next->at_ms = MAX(policy->context->wall.ns / 1000000,
                       MAX(current->at_ms, policy->stamp_ms) + 1);
@@ -417,6 +424,14 @@ enum hf_err policy_open(const struct arbiter_context *context,
 const struct policy_document *policy_current(const struct policy *policy)
 {
     return &policy->current;
+}
+
+const struct arbiter_access *
+policy_access(const struct arbiter_context *context,
+              const struct policy_document *document)
+{
+    return arbiter_access_is_set(&document->access) ? &document->access
+                                                    : context->options->access;
 }
 
 const struct hf_classes *policy_classes(const struct policy *policy)

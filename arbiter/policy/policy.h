@@ -63,6 +63,12 @@ struct hf_time policy_tick(struct policy *policy);
  * their contents are updated in place. */
 const struct policy_document *policy_current(const struct policy *policy);
 const struct hf_classes *policy_classes(const struct policy *policy);
+/* Return the issuers and proxies that count under this policy, valid until the
+ * next round. If the policy has never had any, such as one of version 0.9.0,
+ * they are those with which this arbiter was started. */
+const struct arbiter_access *
+policy_access(const struct arbiter_context *context,
+              const struct policy_document *document);
 /* Return the shard (one of the arbiter's stores) that holds the policy. */
 const struct shard *policy_home(const struct policy *policy);
 /* Return the longest TTL that a running job may have, under the current policy

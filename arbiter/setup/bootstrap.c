@@ -14,6 +14,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "api/class.h"
 #include "arbiter/config/paths.h"
 #include "arbiter/net/tls_ca.h"
 #include "base/file.h"
@@ -25,10 +26,10 @@ enum { NAME_SIZE = 80 };
 /* Check the names of the cluster and its servers. They must be plain host
  * names, because they are written without quoting into URLs, YAML, and a file
  * that shells read. */
-static enum hf_err check_names(const struct arbiter_join_file *file,
-                               struct hf_error *error)
+enum hf_err arbiter_join_file_check(const struct arbiter_join_file *file,
+                                    struct hf_error *error)
 {
-    if (file->server_count != 3 && file->server_count != 5)
+    if (!file->is_added && file->server_count != 3 && file->server_count != 5)
         return hf_error_set(error, HF_ERR_USAGE,
                             "a cluster has a name, and three or five servers");
     if (!hf_is_host_name(file->cluster) || strlen(file->cluster) > 63)
@@ -59,6 +60,20 @@ static const char *text_of(const struct hf_yaml_node *map, const char *name)
     return node && node->kind == HF_YAML_SCALAR ? node->text : "";
 }
 
+static bool read_classes(struct arbiter_join_file *file)
+{
+    const struct hf_yaml_node *map = hf_yaml_find(file->yaml.root, "classes");
+    struct hf_error ignored;
+
+    file->classes = map && map->kind == HF_YAML_MAP ? map->first : NULL;
+    for (const struct hf_yaml_node *at = file->classes; at; at = at->next) {
+        if (at->kind != HF_YAML_SCALAR ||
+            hf_class_check_name(at->name, &ignored))
+            return false;
+    }
+    return true;
+}
+
 static bool read_members(struct arbiter_join_file *file)
 {
     const struct hf_yaml_node *root = file->yaml.root;
@@ -69,6 +84,8 @@ static bool read_members(struct arbiter_join_file *file)
         list->count > ARBITER_SERVERS_MAX)
         return false;
     file->cluster = text_of(root, "cluster");
+    file->is_added = strcmp(text_of(root, "added"), "true") == 0;
+    file->settings = text_of(root, "settings");
     file->authority = text_of(root, "authority");
     file->etcd_authority = text_of(root, "etcd_authority");
     for (const struct hf_yaml_node *node = list->first; node;
@@ -79,7 +96,8 @@ static bool read_members(struct arbiter_join_file *file)
         if (strcmp(node->text, text_of(root, "server")) == 0)
             file->server = node->text;
     }
-    return file->server && strstr(file->authority, "END PRIVATE KEY") &&
+    return file->server && read_classes(file) &&
+           strstr(file->authority, "END PRIVATE KEY") &&
            strstr(file->etcd_authority, "END PRIVATE KEY");
 }
 
@@ -98,9 +116,10 @@ enum hf_err arbiter_join_file_read(struct arbiter_join_file *file,
         err = hf_yaml_parse(&file->yaml, path, text.size ? text.data : "",
                             text.size, error);
     hf_tls_pem_clear(&text);
-    if (!err && (!read_members(file) || check_names(file, error)))
+    if (!err && (!read_members(file) || arbiter_join_file_check(file, error)))
         err = hf_error_set(error, HF_ERR_CONFIG,
-                           "%s is not a whole file of arbiter bootstrap", path);
+                           "%s is not a whole file of arbiter bootstrap or add",
+                           path);
     return err;
 }
 
@@ -115,21 +134,33 @@ static void add_block(struct hf_buf *to, const char *name, const char *text)
     }
 }
 
+void arbiter_join_file_print(const struct arbiter_join_file *file,
+                             const char *classes, struct hf_buf *to)
+{
+    (void)hf_buf_printf(to,
+                        "# For \"arbiter join\" on %s. It has the keys of the "
+                        "cluster: keep it secret.\n"
+                        "cluster: %s\nserver: %s\nservers:\n",
+                        file->server, file->cluster, file->server);
+    for (size_t i = 0; i < file->server_count; i++)
+        (void)hf_buf_printf(to, "  - %s\n", file->servers[i]);
+    if (file->is_added)
+        (void)hf_buf_add_str(to, "added: true\n");
+    if (file->settings)
+        add_block(to, "settings", file->settings);
+    if (classes)
+        (void)hf_buf_printf(to, "classes:\n%s", classes);
+    add_block(to, "authority", file->authority);
+    add_block(to, "etcd_authority", file->etcd_authority);
+}
+
 static enum hf_err write_file(const struct arbiter_join_file *file,
                               const char *path, struct hf_error *error)
 {
     struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
     int errnum;
 
-    (void)hf_buf_printf(&text,
-                        "# For \"arbiter join\" on %s. It has the keys of the "
-                        "cluster: keep it secret.\n"
-                        "cluster: %s\nserver: %s\nservers:\n",
-                        file->server, file->cluster, file->server);
-    for (size_t i = 0; i < file->server_count; i++)
-        (void)hf_buf_printf(&text, "  - %s\n", file->servers[i]);
-    add_block(&text, "authority", file->authority);
-    add_block(&text, "etcd_authority", file->etcd_authority);
+    arbiter_join_file_print(file, NULL, &text);
     errnum = hf_file_write(AT_FDCWD, path, &text, 0600,
                            HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
     hf_tls_pem_clear(&text);
@@ -211,7 +242,8 @@ enum hf_err arbiter_bootstrap(const struct arbiter_options *options,
 
     for (size_t i = 0; i < count && i < ARBITER_SERVERS_MAX; i++)
         plan.servers[i] = servers[i];
-    if (check_names(&plan, error) || arbiter_tls_folder(options, folder, error))
+    if (arbiter_join_file_check(&plan, error) ||
+        arbiter_tls_folder(options, folder, error))
         return error->code;
     (void)snprintf(own, sizeof(own), "%s/" HF_TLS_CA_FILE, folder);
     hf_buf_init(&authority, HF_YAML_BYTES_MAX);

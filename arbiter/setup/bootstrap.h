@@ -12,8 +12,11 @@
 
 #define ARBITER_ETCD_FOLDER "/etc/holdfast/etcd"
 #define ARBITER_ETCD_AUTHORITY ARBITER_ETCD_FOLDER "/authority.pem"
+#define ARBITER_ETCD_ENV ARBITER_ETCD_FOLDER "/etcd.env"
+/* In that file, this text precedes the name of the cluster. */
+#define ARBITER_CLUSTER_TOKEN "ETCD_INITIAL_CLUSTER_TOKEN=holdfast-"
 
-enum { ARBITER_SERVERS_MAX = 5 };
+enum { ARBITER_SERVERS_MAX = 7 };
 
 /* The contents of a join file, HOST.join. Initialize it with zeros. The strings
  * point into `yaml`. */
@@ -27,7 +30,20 @@ struct arbiter_join_file {
      * separate so that a host's certificate gives no access to etcd. */
     const char *authority;
     const char *etcd_authority;
+    /* The file is from "arbiter add". It never founds a cluster, and it has the
+     * files of the policy (policy_files.h). */
+    bool is_added;
+    const char *settings; /* further lines for arbiter.yaml; may be NULL */
+    const struct hf_yaml_node *classes; /* the first class, or NULL */
 };
+
+/* Check the number of servers, and all names. Error: USAGE. */
+enum hf_err arbiter_join_file_check(const struct arbiter_join_file *file,
+                                    struct hf_error *error);
+/* Append the text of a join file. `classes` is from policy_files_print, or
+ * NULL; file->classes is not used. */
+void arbiter_join_file_print(const struct arbiter_join_file *file,
+                             const char *classes, struct hf_buf *to);
 
 /* Read and check a join file. Clear `file->yaml` afterwards, even after an
  * error. Errors: CONFIG, NOMEM. */

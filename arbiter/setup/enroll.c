@@ -11,6 +11,7 @@
 
 #include "arbiter/config/paths.h"
 #include "arbiter/config/persons.h"
+#include "arbiter/config/servers.h"
 #include "arbiter/daemon/listen.h"
 #include "arbiter/log/log.h"
 #include "arbiter/net/tls_ca.h"
@@ -28,7 +29,7 @@ static enum hf_err add_settings(const struct arbiter_options *options,
                                 struct hf_error *error)
 {
     struct hf_buf addresses = HF_BUF_INIT(FILE_MAX);
-    enum hf_err err = arbiter_all_addresses(options, &addresses, error);
+    enum hf_err err = servers_addresses(options, NULL, &addresses, error);
 
     (void)hf_buf_printf(to,
                         "# The settings of the host %s. Install this file "
@@ -148,7 +149,8 @@ static enum hf_err check_arguments(const struct arbiter_options *options,
                             "\"%.80s\" cannot be the name of a host: use 1 to "
                             "64 letters, digits, dots and dashes",
                             host);
-    if (arbiter_cluster(options) && !options->arbiters)
+    if (arbiter_cluster(options) && !options->arbiters &&
+        !servers_are_followed(options))
         arbiter_log(ARBITER_WARNING,
                     "the host gets one address, and no failover: list all "
                     "arbiters as \"arbiters\", and give them the same CA");

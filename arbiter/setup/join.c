@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The command "arbiter join", which sets up etcd and the arbiter on one server.
- * Its input is a join file from "arbiter bootstrap", which names all servers
- * and contains the CAs. The command only writes configuration and starts the
- * units; systemd and etcd then form the cluster.
+ * Its input is a join file from "arbiter bootstrap" or "arbiter add", which
+ * names the servers and contains the CAs. Each step is chosen from the state of
+ * etcd and of the files, so the command can be killed and repeated. See
+ * docs/internals/servers.md.
  */
 #include "arbiter/setup/join.h"
 
@@ -13,19 +14,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "api/request.h"
+#include "arbiter/config/servers.h"
 #include "arbiter/net/tls_ca.h"
 #include "arbiter/setup/bootstrap.h"
+#include "arbiter/setup/connect.h"
+#include "arbiter/setup/members.h"
+#include "arbiter/setup/program.h"
 #include "base/file.h"
+#include "client/call.h"
+#include "service/classes.h"
 #include "store/etcd/etcd.h"
 
-#define ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
-#define STATE "/var/lib/holdfast-arbiter"
+#define STATE ARBITER_STATE
 #define ETCD_DATA "/var/lib/holdfast-etcd"
 #define SNAPSHOTS "/var/backups/holdfast"
 #define SOCKET "unix:/run/holdfast-arbiter/socket"
@@ -33,7 +38,7 @@
 #define MEMBER_PEM ARBITER_ETCD_FOLDER "/member.pem"
 #define CLIENT_PEM ARBITER_ETCD_FOLDER "/client.pem"
 
-enum { TEXT_MAX = 65536, OPTION_SIZE = 128 };
+enum { TEXT_MAX = 65536, OPTION_SIZE = 128, WAIT_S = 120 };
 
 enum owner { ROOT, ARBITER, ETCD, OWNERS };
 static const char *const users[] = {"root", "holdfast-arbiter",
@@ -62,7 +67,8 @@ enum file {
      * This file tells etcd to join an existing cluster instead of founding one,
      * and is written only if the cluster is running. The setting is not in
      * etcd.env, because etcd.env is never replaced, and may have been written
-     * before the cluster existed.
+     * before the cluster existed. The file also lists the present members, and
+     * so is the only one that is replaced.
      */
     STATE_ENV,
     ETCD_ENV, /* written last, because etcd can start once it exists */
@@ -84,7 +90,7 @@ static const struct place {
     [CLUSTERS_YAML] = {"/etc/holdfast/clusters.yaml", 0644, ROOT, FIRST_LINE},
     [HOLDFAST_YAML] = {"/etc/holdfast/holdfast.yaml", 0644, ROOT, ANY},
     [STATE_ENV] = {ARBITER_ETCD_FOLDER "/state.env", 0644, ROOT, ANY},
-    [ETCD_ENV] = {ARBITER_ETCD_FOLDER "/etcd.env", 0644, ROOT, FIRST_LINE},
+    [ETCD_ENV] = {ARBITER_ETCD_ENV, 0644, ROOT, FIRST_LINE},
 };
 
 static const struct place folders[] = {
@@ -104,43 +110,14 @@ struct join {
     bool is_before_3_6;
     bool is_founder; /* this server has no etcd data, and no cluster answers */
     bool is_running; /* the other servers have formed the cluster */
-    bool is_new_member;   /* this server must be added to the running cluster */
+    bool is_new_member; /* this server must be added to the running cluster */
+    /* The data here is that of a member that was removed. */
+    bool has_old_data;
+    struct members members;
     struct hf_buf output; /* the output of the last program that was run */
 };
 
 /* ---- other programs ------------------------------------------------------ */
-
-/* Run a program and wait for it. Afterwards join->output has its standard
- * output and standard error, without the final newline. */
-static enum hf_err run_program(struct join *join, const char *const *argv,
-                               struct hf_error *error)
-{
-    struct hf_buf *output = &join->output;
-    int fd = memfd_create("output", MFD_CLOEXEC);
-    pid_t pid = fd < 0 || fflush(stdout) ? -1 : fork();
-    const char *last;
-    int status = -1;
-
-    if (pid == 0) {
-        if (dup2(fd, STDOUT_FILENO) >= 0 && dup2(fd, STDERR_FILENO) >= 0)
-            execvp(argv[0], (char *const *)(uintptr_t)argv);
-        perror("cannot start it");
-        _exit(127);
-    }
-    hf_buf_reset(output);
-    if (pid > 0 && waitpid(pid, &status, 0) == pid && !lseek(fd, 0, SEEK_SET))
-        (void)hf_read_all(fd, output);
-    if (fd >= 0)
-        (void)close(fd);
-    if (!output->size && hf_buf_add_str(output, "no output"))
-        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    if (output->data[output->size - 1] == '\n')
-        output->data[--output->size] = '\0';
-    last = strrchr(output->data, '\n');
-    return status ? hf_error_set(error, HF_ERR_UNAVAILABLE, "%s: %.300s",
-                                 argv[0], last ? last + 1 : output->data)
-                  : HF_ERR_OK;
-}
 
 static enum hf_err find_etcd(struct join *join, struct hf_error *error)
 {
@@ -152,9 +129,9 @@ static enum hf_err find_etcd(struct join *join, struct hf_error *error)
         "etcd=$(command -v etcd); cd \"${etcd%/*}\"; pwd";
     const char *version;
 
-    if (!run_program(join, ARGV("sh", "-ec", script), error))
+    if (!program_run(&join->output, ARGV("sh", "-ec", script), error))
         (void)snprintf(join->etcd_folder, PATH_MAX, "%s", join->output.data);
-    version = run_program(join, ARGV("etcd", "--version"), error)
+    version = program_run(&join->output, ARGV("etcd", "--version"), error)
                   ? NULL
                   : strstr(join->output.data, "etcd Version: ");
     if (version)
@@ -194,7 +171,7 @@ static enum hf_err find_installed(struct join *join, struct hf_error *error)
         if (!join->uids[i])
             return hf_error_set(error, HF_ERR_CONFIG, "there is no user %s; %s",
                                 users[i], remedy);
-    if (run_program(join,
+    if (program_run(&join->output,
                     ARGV("systemctl", "cat", "holdfast-etcd",
                          "holdfast-arbiter", "holdfast-snapshot.timer"),
                     error))
@@ -205,17 +182,17 @@ static enum hf_err find_installed(struct join *join, struct hf_error *error)
 
 /* ---- the texts ----------------------------------------------------------- */
 
-/* Append a comma-separated list of all servers, each as `scheme` and
- * "NAME:PORT". With `is_named`, each entry begins with "NAME=". */
-static void add_servers(const struct join *join, bool is_named,
-                        const char *scheme, int port, struct hf_buf *to)
+/* Append a comma-separated list of all servers, each as "https://NAME:PORT".
+ * With `is_named`, each entry begins with "NAME=". */
+static void add_servers(const struct join *join, bool is_named, int port,
+                        struct hf_buf *to)
 {
     for (size_t i = 0; i < join->plan.server_count; i++) {
         const char *name = join->plan.servers[i];
 
-        (void)hf_buf_printf(to, "%s%s%s%s%s:%d", i ? "," : "",
-                            is_named ? name : "", is_named ? "=" : "", scheme,
-                            name, port);
+        (void)hf_buf_printf(to, "%s%s%shttps://%s:%d", i ? "," : "",
+                            is_named ? name : "", is_named ? "=" : "", name,
+                            port);
     }
 }
 
@@ -231,15 +208,15 @@ static void add_first_line(const struct join *join, struct hf_buf *to)
 static void add_arbiter_yaml(const struct join *join, struct hf_buf *to)
 {
     (void)hf_buf_add_str(to, "store: etcd:");
-    add_servers(join, false, "https://", 2379, to);
+    add_servers(join, false, 2379, to);
     (void)hf_buf_printf(to,
                         "\nlisten:\n  - " SOCKET "\n  - https:0.0.0.0:7420\n"
-                        "address: %s:7420\narbiters: ",
+                        "address: %s:7420\n",
                         join->plan.server);
-    add_servers(join, false, "", 7420, to);
-    (void)hf_buf_add_str(to, "\netcd:\n  ca: " ETCD_CA "\n"
+    (void)hf_buf_add_str(to, "etcd:\n  ca: " ETCD_CA "\n"
                              "  certificate: " CLIENT_PEM "\n"
                              "  key: " CLIENT_PEM "\n");
+    (void)hf_buf_add_str(to, join->plan.settings);
 }
 
 static void add_clusters_yaml(const struct join *join, struct hf_buf *to)
@@ -281,8 +258,8 @@ static void add_etcd_env(const struct join *join, struct hf_buf *to)
         "ETCD_ADVERTISE_CLIENT_URLS=https://%s:2379\n"
         "ETCD_LISTEN_PEER_URLS=https://0.0.0.0:2380\n"
         "ETCD_INITIAL_ADVERTISE_PEER_URLS=https://%s:2380\n"
-        "ETCD_AUTO_COMPACTION_RETENTION=0\nETCD_%sCORRUPT_CHECK_TIME=1m\n"
-        "ETCD_INITIAL_CLUSTER_TOKEN=holdfast-%s\n",
+        "ETCD_AUTO_COMPACTION_RETENTION=0\nETCD_%sCORRUPT_CHECK_TIME="
+        "1m\n" ARBITER_CLUSTER_TOKEN "%s\n",
         join->etcd_folder, name, name, name,
         join->is_before_3_6 ? "EXPERIMENTAL_" : "", join->plan.cluster);
     for (size_t i = 0; i < 2; i++) {
@@ -298,9 +275,8 @@ static void add_etcd_env(const struct join *join, struct hf_buf *to)
     (void)hf_buf_add_str(to, "ETCDCTL_CACERT=" ETCD_CA "\n"
                              "ETCDCTL_CERT=" CLIENT_PEM "\n"
                              "ETCDCTL_KEY=" CLIENT_PEM "\nETCDCTL_ENDPOINTS=");
-    add_servers(join, false, "https://", 2379, to);
-    (void)hf_buf_add_str(to, "\nETCD_INITIAL_CLUSTER=");
-    add_servers(join, true, "https://", 2380, to);
+    (void)hf_buf_printf(to, "https://%s:2379\nETCD_INITIAL_CLUSTER=", name);
+    add_servers(join, true, 2380, to);
     (void)hf_buf_add_str(to, "\n");
 }
 
@@ -332,13 +308,22 @@ static enum hf_err compose_files(struct join *join, struct hf_error *error)
 
 /* ---- what is there already ----------------------------------------------- */
 
+/* Only etcd's write-ahead log counts as data: etcd creates its other folders
+ * even if it then fails to start. */
+static bool has_data(void)
+{
+    return access(ETCD_DATA "/member/wal", F_OK) == 0;
+}
+
 static enum hf_err check_existing_file(struct join *join, enum file file,
                                        struct hf_error *error)
 {
     const struct place *place = &files[file];
     const struct hf_buf *wanted = &join->texts[file];
+    /* The servers after the colon matter only for founding the cluster. */
+    const char *end = join->plan.is_added || has_data() ? ":" : "\n";
     size_t size = place->match == WHOLE ? wanted->size + 1
-                                        : strcspn(wanted->data, "\n") + 1;
+                                        : strcspn(wanted->data, end) + 1;
     struct hf_buf text = HF_BUF_INIT(TEXT_MAX);
     bool is_right;
     int errnum;
@@ -347,7 +332,7 @@ static enum hf_err check_existing_file(struct join *join, enum file file,
     is_right = place->match == ANY ||
                (text.size && !strncmp(text.data, wanted->data, size));
     hf_tls_pem_clear(&text);
-    join->exists[file] = errnum != ENOENT;
+    join->exists[file] = errnum != ENOENT && file != STATE_ENV;
     if (errnum && errnum != ENOENT)
         return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
                                   "cannot read %s", place->path);
@@ -374,53 +359,13 @@ static bool is_this_machine(struct join *join, const char *name)
      * space. */
     bool is_bound =
         fd >= 0 &&
-        !run_program(join, ARGV("getent", "ahostsv4", name), &error) &&
+        !program_run(&join->output, ARGV("getent", "ahostsv4", name), &error) &&
         inet_aton(join->output.data, &address.sin_addr) &&
         !bind(fd, (struct sockaddr *)&address, sizeof(address));
 
     if (fd >= 0)
         (void)close(fd);
     return is_bound;
-}
-
-/* Run "etcdctl member VERB NAME OPTION". If `server` is NULL, etcdctl may use
- * any server; otherwise it uses only that server, with a short timeout. The
- * certificates are passed as memfds, because a dry run must write no files. */
-static enum hf_err etcdctl(struct join *join, const char *server,
-                           const char *verb, const char *name,
-                           const char *option, struct hf_error *error)
-{
-    const struct hf_buf *pems[] = {&join->texts[CA], &join->texts[CLIENT]};
-    char paths[2][OPTION_SIZE];
-    enum hf_err err = HF_ERR_OK;
-    struct hf_buf urls = HF_BUF_INIT(TEXT_MAX);
-    int fds[2];
-
-    if (server)
-        (void)hf_buf_printf(&urls, "https://%s:2379", server);
-    else
-        add_servers(join, false, "https://", 2379, &urls);
-    for (size_t i = 0; i < 2; i++) {
-        fds[i] = memfd_create("pem", 0);
-        if (fds[i] < 0 || hf_write_all(fds[i], pems[i]->data, pems[i]->size))
-            err = HF_ERR_NOMEM;
-        (void)snprintf(paths[i], OPTION_SIZE, "/proc/self/fd/%d", fds[i]);
-    }
-    if (err || urls.failed || setenv("ETCDCTL_ENDPOINTS", urls.data, 1) ||
-        setenv("ETCDCTL_CACERT", paths[0], 1) ||
-        setenv("ETCDCTL_CERT", paths[1], 1) ||
-        setenv("ETCDCTL_KEY", paths[1], 1) ||
-        setenv("ETCDCTL_COMMAND_TIMEOUT", server ? "2s" : "10s", 1) ||
-        unsetenv("ETCDCTL_WRITE_OUT"))
-        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    else
-        err = run_program(join, ARGV("etcdctl", "member", verb, name, option),
-                          error);
-    for (size_t i = 0; i < 2; i++)
-        if (fds[i] >= 0)
-            (void)close(fds[i]);
-    hf_buf_clear(&urls);
-    return err;
 }
 
 /*
@@ -437,13 +382,14 @@ static enum hf_err etcdctl(struct join *join, const char *server,
 static enum hf_err check_no_server_answers(struct join *join,
                                            struct hf_error *error)
 {
-    if (!strstr(join->output.data, "Error: context deadline exceeded"))
+    if (!strstr(join->members.output.data, "Error: context deadline exceeded"))
         return hf_error_wrap(error, "cannot tell whether the cluster exists, "
                                     "so nothing was changed");
     for (size_t i = 0; i < join->plan.server_count; i++) {
         const char *server = join->plan.servers[i];
-        enum hf_err err = etcdctl(join, server, "list", NULL, NULL, error);
-        const char *tls = strstr(join->output.data, "tls: ");
+        enum hf_err err = members_etcdctl(
+            &join->members, server, ARGV("etcdctl", "member", "list"), error);
+        const char *tls = strstr(join->members.output.data, "tls: ");
 
         if (err == HF_ERR_NOMEM)
             return err;
@@ -457,36 +403,49 @@ static enum hf_err check_no_server_answers(struct join *join,
                 error, HF_ERR_CONFIG,
                 "etcd is running on %s, but TLS with it fails (%.*s), so "
                 "nothing was changed. Check the clocks, and make the join file "
-                "with arbiter bootstrap on a server of that cluster",
+                "with arbiter add on a server of that cluster",
                 server, (int)strcspn(tls, "(\\\"\n"), tls);
     }
     return HF_ERR_OK;
 }
 
-/* Check that etcd's data on this server belongs to a cluster that "arbiter
- * join" has set up, and that the server is still a member. `is_removed` says
- * that the cluster has answered, and does not list this server as a member. */
-static enum hf_err check_own_data(const struct join *join, bool is_removed,
-                                  struct hf_error *error)
+/* Ask the servers of the join file for the members. A server that is added asks
+ * only the others, because its own etcd may be a learner or a former member. */
+static enum hf_err list_members(struct join *join, struct hf_error *error)
 {
-    if (access(ARBITER_ETCD_AUTHORITY, F_OK) != 0)
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            ETCD_DATA " has the data of another set-up, "
-                                      "so nothing was changed; move it away");
-    if (is_removed)
-        return hf_error_set(
-            error, HF_ERR_CONFIG,
-            "%s is no longer a member of the cluster, but still has data, so "
-            "nothing was changed. Stop holdfast-etcd here, move " ETCD_DATA
-            "/member away, and run this again",
-            join->plan.server);
-    return HF_ERR_OK;
+    const struct arbiter_join_file *plan = &join->plan;
+    struct hf_buf *servers = &join->members.servers;
+
+    if (members_open(&join->members, plan->etcd_authority, error))
+        return error->code;
+    for (size_t i = 0; i < plan->server_count; i++) {
+        if (plan->servers[i] != plan->server || !plan->is_added ||
+            plan->server_count == 1)
+            (void)hf_buf_printf(servers, "%s%s", servers->size ? "," : "",
+                                plan->servers[i]);
+    }
+    return members_list(&join->members, error);
+}
+
+/* The members could not be listed. That is normal only for the first servers of
+ * a new cluster. */
+static enum hf_err check_founding(struct join *join, struct hf_error *error)
+{
+    join->is_founder = !has_data();
+    if (join->is_founder && check_no_server_answers(join, error))
+        return error->code;
+    if (!join->plan.is_added)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_UNAVAILABLE,
+        "no majority of %s answers, so nothing was changed; check that this "
+        "machine reaches their ports 2379 and 2380",
+        join->members.servers.data);
 }
 
 /*
  * Find out whether the etcd cluster is running, and whether this server is a
- * member. Each line of etcdctl's list is "ID, STATUS, NAME, PEER, CLIENT,
- * LEARNER".
+ * member.
  *
  * Fail if this server is a member that has lost its data. Such a member must
  * not rejoin under its old id, because it has forgotten its Raft votes. We
@@ -495,35 +454,30 @@ static enum hf_err check_own_data(const struct join *join, bool is_removed,
  */
 static enum hf_err check_cluster(struct join *join, struct hf_error *error)
 {
-    char peer[OPTION_SIZE];
-    const char *line;
-    enum hf_err err = etcdctl(join, NULL, "list", NULL, NULL, error);
+    const char *name = join->plan.server;
+    enum hf_err err = list_members(join, error);
+    const struct member *own = members_find(&join->members, name);
 
-    (void)snprintf(peer, sizeof(peer), ", https://%s:2380, ",
-                   join->plan.server);
-    line = err ? NULL : strstr(join->output.data, peer);
     /* Look for the data only after etcdctl has run, because a local etcd may
-     * have been starting meanwhile. Only etcd's write-ahead log counts as data:
-     * etcd creates its other folders even if it then fails to start. */
-    if (access(ETCD_DATA "/member/wal", F_OK) == 0)
-        return check_own_data(join, !err && !line, error);
-    join->is_founder = err == HF_ERR_UNAVAILABLE;
+     * have been starting meanwhile. */
+    if (has_data() && access(ARBITER_ETCD_AUTHORITY, F_OK) != 0)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            ETCD_DATA " has the data of another set-up, "
+                                      "so nothing was changed; move it away");
     if (err)
-        return join->is_founder ? check_no_server_answers(join, error) : err;
+        return err == HF_ERR_UNAVAILABLE ? check_founding(join, error) : err;
+    if (own && own->has_started && !has_data())
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "%s is a member of the cluster, but its data is not here, so "
+            "nothing "
+            "was changed. If it is lost for good, run \"arbiter remove %s\" on "
+            "another server, and then this again",
+            name, name);
     join->is_running = true;
-    join->is_new_member = !line;
-    if (!line || line[strlen(peer)] == ',')
-        /* Either this server is not a member, or it was added but has never
-         * started. */
-        return HF_ERR_OK;
-    while (line > join->output.data && line[-1] != '\n')
-        line--;
-    return hf_error_set(
-        error, HF_ERR_CONFIG,
-        "%s is a member of the cluster, but its data is not here, so nothing "
-        "was changed. If it is lost for good, run \"etcdctl member remove "
-        "%.*s\" on another server, and then this again",
-        join->plan.server, (int)strcspn(line, ","), line);
+    join->is_new_member = !own;
+    join->has_old_data = !own && has_data();
+    return own ? HF_ERR_OK : members_check_room(&join->members, error);
 }
 
 /* ---- changes ------------------------------------------------------------- */
@@ -551,8 +505,10 @@ static enum hf_err create_path(const struct join *join,
     gid_t gid = join->gids[place->owner];
 
     if (!errnum && text && !join->exists[place - files])
-        errnum = hf_file_write(AT_FDCWD, place->path, text, place->mode,
-                               HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
+        errnum = hf_file_write(
+            AT_FDCWD, place->path, text, place->mode,
+            HF_FILE_DURABLE |
+                (place == &files[STATE_ENV] ? 0 : HF_FILE_EXCLUSIVE));
     if (!errnum && !text && mkdir(place->path, place->mode) && errno != EEXIST)
         errnum = errno;
     /* Set the owner even if the file existed, because an earlier run may have
@@ -566,27 +522,169 @@ static enum hf_err create_path(const struct join *join,
                   : HF_ERR_OK;
 }
 
-static enum hf_err apply_changes(struct join *join, struct hf_error *error)
+/* Write the class files that do not exist yet. */
+static enum hf_err write_classes(const struct join *join,
+                                 struct hf_error *error)
 {
-    char option[OPTION_SIZE];
+    for (const struct hf_yaml_node *at = join->plan.classes; at;
+         at = at->next) {
+        struct hf_buf text = HF_BUF_INIT(TEXT_MAX);
+        char path[PATH_MAX];
+        int errnum;
 
+        (void)mkdir(HF_CLASSES_FOLDER, 0755);
+        (void)snprintf(path, sizeof(path), HF_CLASSES_FOLDER "/%s.yaml",
+                       at->name);
+        (void)hf_buf_add_str(&text, at->text);
+        errnum = hf_file_write(AT_FDCWD, path, &text, 0644,
+                               HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
+        hf_buf_clear(&text);
+        if (errnum && errnum != EEXIST)
+            return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                      "cannot create %s", path);
+    }
+    return HF_ERR_OK;
+}
+
+/* A new member of etcd must be told exactly who the members are. */
+static void add_present_members(const struct join *join, struct hf_buf *to)
+{
+    const char *own = join->plan.server;
+
+    (void)hf_buf_printf(to, "ETCD_INITIAL_CLUSTER=%s=https://%s:2380", own,
+                        own);
+    for (size_t i = 0; i < join->members.count; i++) {
+        const char *name = join->members.at[i].name;
+
+        if (strcmp(name, own) != 0)
+            (void)hf_buf_printf(to, ",%s=https://%s:2380", name, name);
+    }
+    (void)hf_buf_add_str(to, "\n");
+}
+
+/* state.env is needed only by a member that has no data yet. */
+static bool is_needed(const struct join *join, enum file file)
+{
+    return file != STATE_ENV ||
+           (join->is_running && (join->is_new_member || !has_data()));
+}
+
+static enum hf_err write_files(struct join *join, struct hf_error *error)
+{
     (void)umask(022);
-    (void)snprintf(option, sizeof(option), "--peer-urls=https://%s:2380",
-                   join->plan.server);
+    add_present_members(join, &join->texts[STATE_ENV]);
     for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
         if (create_path(join, &folders[i], NULL, error))
             return error->code;
-    for (size_t i = 0; i < FILES; i++)
-        if ((i != STATE_ENV || join->is_running) &&
+    if (!join->exists[ARBITER_YAML] && write_classes(join, error))
+        return error->code;
+    for (enum file i = 0; i < FILES; i++)
+        if (is_needed(join, i) &&
             create_path(join, &files[i], &join->texts[i], error))
             return error->code;
-    if (join->is_new_member &&
-        etcdctl(join, NULL, "add", join->plan.server, option, error))
+    return HF_ERR_OK;
+}
+
+static enum hf_err move_old_data(struct join *join, struct hf_error *error)
+{
+    char path[OPTION_SIZE];
+
+    (void)snprintf(path, sizeof(path), ETCD_DATA "/removed-%lld",
+                   (long long)time(NULL));
+    if (program_run(&join->output, ARGV("systemctl", "stop", "holdfast-etcd"),
+                    error))
         return error->code;
-    return run_program(join,
-                       ARGV("systemctl", "enable", "--now", "holdfast-etcd",
-                            "holdfast-arbiter", "holdfast-snapshot.timer"),
-                       error);
+    if (rename(ETCD_DATA "/member", path) != 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot create %s", path);
+    return HF_ERR_OK;
+}
+
+/* A learner does not count for the majority, so it does no harm if it never
+ * starts. */
+static enum hf_err try_adding(void *context, struct hf_error *error)
+{
+    struct join *join = context;
+    const char *name = join->plan.server;
+    char option[OPTION_SIZE];
+
+    if (members_list(&join->members, error))
+        return error->code;
+    if (members_find(&join->members, name))
+        return HF_ERR_OK;
+    (void)snprintf(option, sizeof(option), "--peer-urls=https://%s:2380", name);
+    return members_etcdctl(
+        &join->members, NULL,
+        ARGV("etcdctl", "member", "add", name, "--learner", option), error);
+}
+
+/* Succeed if the local etcd votes and answers. etcd refuses to promote a
+ * learner that has not caught up. */
+static enum hf_err try_promoting(void *context, struct hf_error *error)
+{
+    struct join *join = context;
+    struct members *members = &join->members;
+    const struct member *own;
+
+    if (members_list(members, error))
+        return error->code;
+    own = members_find(members, join->plan.server);
+    if (!own)
+        return hf_error_set(error, HF_ERR_CONFIG, "it was removed meanwhile");
+    if (own->has_started && own->is_learner &&
+        members_etcdctl(members, NULL,
+                        ARGV("etcdctl", "member", "promote", own->id), error))
+        return error->code;
+    if (own->has_started && members_answers(members, own->name))
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_UNAVAILABLE,
+        "see journalctl -u holdfast-etcd, and check that all servers "
+        "reach %s at the ports 2379 and 2380",
+        own->name);
+}
+
+static enum hf_err ask_arbiter(void *context, struct hf_error *error)
+{
+    static const struct arbiter_options options = {.listen = SOCKET};
+    struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW};
+    struct hf_transport *transport;
+    struct hf_sys sys;
+    enum hf_err err;
+
+    (void)context;
+    hf_sys_init_real(&sys);
+    if (arbiter_connect(&options, &sys, &transport, error))
+        return error->code;
+    err = hf_call(&sys, transport, &request, error);
+    transport->ops->close(transport);
+    hf_request_clear(&request);
+    if (err)
+        err = error->code = HF_ERR_UNAVAILABLE;
+    return err;
+}
+
+static enum hf_err apply_changes(struct join *join, struct hf_error *error)
+{
+    if (write_files(join, error) ||
+        (join->has_old_data && move_old_data(join, error)))
+        return error->code;
+    if (join->is_new_member &&
+        members_await(try_adding, join, "etcd to accept a new member", WAIT_S,
+                      error))
+        return error->code;
+    /* The arbiter starts before the promotion, which sends the hosts to it. */
+    if (program_run(&join->output,
+                    ARGV("systemctl", "enable", "--now", "holdfast-etcd",
+                         "holdfast-arbiter", "holdfast-snapshot.timer"),
+                    error))
+        return error->code;
+    if (!join->is_running)
+        return HF_ERR_OK;
+    if (members_await(try_promoting, join, "etcd to copy the data", WAIT_S,
+                      error))
+        return error->code;
+    return members_await(ask_arbiter, NULL, "the arbiter", WAIT_S, error);
 }
 
 static enum hf_err check_and_plan(struct join *join, const char *path,
@@ -620,8 +718,8 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
      * running on it. That arbiter would keep granting locks from its old store,
      * in parallel with the new cluster. */
     if (!join->exists[ARBITER_YAML] &&
-        !run_program(join, ARGV("systemctl", "is-active", "holdfast-arbiter"),
-                     error))
+        !program_run(&join->output,
+                     ARGV("systemctl", "is-active", "holdfast-arbiter"), error))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "an arbiter is running here, so nothing was "
                             "changed; let its jobs end, and stop it");
@@ -632,7 +730,7 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
  * also say what to do next. */
 static void print_outcome(const struct join *join)
 {
-    if (join->is_new_member) {
+    if (join->is_new_member || join->plan.is_added) {
         printf("%s has joined.\n", join->plan.server);
         return;
     }
@@ -654,10 +752,16 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
     for (size_t i = 0; i < FILES; i++)
         hf_buf_init(&join.texts[i], TEXT_MAX);
     err = check_and_plan(&join, path, error);
-    for (size_t i = 0; i < FILES && !err; i++)
-        if (i != STATE_ENV || join.is_running)
+    for (enum file i = 0; i < FILES && !err; i++)
+        if (is_needed(&join, i))
             printf("%s%s %s\n", would, join.exists[i] ? "keep" : "write",
                    files[i].path);
+    if (!err && join.plan.classes && !join.exists[ARBITER_YAML])
+        printf("%swrite the classes to " HF_CLASSES_FOLDER "\n", would);
+    if (!err && join.has_old_data)
+        printf("%smove the data of the former member to " ETCD_DATA
+               "/removed-TIME\n",
+               would);
     if (!err && join.is_new_member)
         printf("%sadd %s to the running etcd\n", would, join.plan.server);
     if (!err)
@@ -671,6 +775,7 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
     for (size_t i = 0; i < FILES; i++)
         hf_tls_pem_clear(&join.texts[i]);
     hf_buf_clear(&join.output);
+    members_close(&join.members);
     hf_yaml_clear(&join.plan.yaml);
     return err;
 }

@@ -11,8 +11,10 @@
 #include "base/err.h"
 
 /* Configure this machine from the join file at `path`, and start its systemd
- * units. All checks are made before anything is changed, and no existing file
- * is replaced. Errors: CONFIG, DENIED, UNAVAILABLE, NOMEM. */
+ * units. All checks are made before anything is changed, and no file that an
+ * operator may have edited is replaced. If the cluster is running, success
+ * means that this server votes and serves. Errors: CONFIG, DENIED, UNAVAILABLE,
+ * NOMEM. */
 enum hf_err arbiter_join(const char *path, bool is_dry_run,
                          struct hf_error *error);
 

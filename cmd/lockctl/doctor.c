@@ -13,6 +13,7 @@
 #include "api/health.h"
 #include "api/wire.h"
 #include "base/escape.h"
+#include "base/fnv.h"
 #include "base/words.h"
 #include "client/config.h"
 #include "client/failover.h"
@@ -276,7 +277,7 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
         report_check(
             doctor, FAILURE, "arbiter", where,
             "check the network, the certificates, and systemctl status "
-            "holdfast-arbiter there",
+            "holdfast-arbiter there; " HF_REPLACED_ADVICE,
             "%s", error.text);
         return;
     }
@@ -365,8 +366,8 @@ static void check_stores(struct doctor *doctor)
 
 /*
  * Checks that arbiter number `i` accepts every issuer of login or pod tokens
- * that another arbiter accepts. Issuers are set in each arbiter.yaml, so a new
- * server can lack an issuer, and nobody would notice that before a failover.
+ * that another arbiter accepts. They can differ while the policy has no
+ * issuers, and nobody would notice that before a failover.
  */
 static void check_missing_issuers(struct doctor *doctor, size_t i)
 {
@@ -381,20 +382,45 @@ static void check_missing_issuers(struct doctor *doctor, size_t i)
             continue;
         name += strlen(ISSUER_LABEL);
         report_check(doctor, WARNING, "issuer", doctor->http->addresses[i],
-                     "copy that setting into its arbiter.yaml, and restart it",
+                     "run lockctl policy apply on the server that has it",
                      "lacks %.*s, which %s has", (int)strcspn(name, "\""), name,
                      doctor->http->addresses[j]);
         return;
     }
 }
 
+static uint64_t hash_addresses(const struct hf_http_client *http)
+{
+    uint64_t hash = HF_FNV_START;
+
+    for (size_t i = 0; i < http->endpoints.count; i++)
+        hash = hf_fnv(hash, http->addresses[i], strlen(http->addresses[i]));
+    return hash;
+}
+
+/* Fetches the pages, and does so again if an answer has named other arbiters.
+ */
+static void fetch_from_present_arbiters(struct doctor *doctor)
+{
+    uint64_t before = hash_addresses(doctor->http);
+
+    fetch_pages(doctor);
+    doctor->http->follows_arbiters = false;
+    if (hash_addresses(doctor->http) == before)
+        return;
+    for (size_t i = 0; i < PAGES * HF_ADDRESSES_MAX; i++)
+        hf_buf_clear(&doctor->calls[i].answer);
+    fetch_pages(doctor);
+}
+
 static void check_all(struct doctor *doctor)
 {
     struct hf_sys *sys = &doctor->ctl->sys;
-    size_t count = doctor->http->endpoints.count;
+    size_t count;
     int64_t asked = sys->wall(sys).ns / 1000000000;
 
-    fetch_pages(doctor);
+    fetch_from_present_arbiters(doctor);
+    count = doctor->http->endpoints.count;
     for (size_t i = 0; i < count; i++)
         check_arbiter(doctor, i, asked, sys->wall(sys).ns / 1000000000);
     check_stores(doctor);

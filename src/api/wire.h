@@ -12,6 +12,9 @@
 #include "base/buf.h"
 #include "http/http.h"
 
+/* The header in which an arbiter lists all arbiters, as "NAME:PORT,...". */
+#define HF_ARBITERS_HEADER "Holdfast-Arbiters"
+
 /* The most bytes in the body of a request, and of an answer. */
 enum { HF_WIRE_REQUEST_MAX = 64 * 1024, HF_WIRE_ANSWER_MAX = 1024 * 1024 };
 

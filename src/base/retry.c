@@ -169,7 +169,7 @@ void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now)
 {
     const struct hf_attempt *attempt = &retry->attempts[slot];
 
-    retry->endpoints->current = attempt->address;
+    retry->endpoints->current = attempt->address % retry->endpoints->count;
     retry->endpoints->answered_at = now;
     if (!retry->plan.poll.ns)
         retry->endpoints->latency = hf_time_since(now, attempt->sent_at);

@@ -28,7 +28,8 @@ enum { HF_RETRY_SLOTS = 8 };
  * and zero the rest.
  */
 struct hf_endpoints {
-    size_t count;    /* the number of addresses; at least 1 */
+    /* The number of addresses; at least 1. It may change during a request. */
+    size_t count;
     uint64_t random; /* any seed, for the jitter */
     size_t current;  /* the address that answered last */
     struct hf_time answered_at;

@@ -14,7 +14,8 @@
 size_t hf_arbiters_count(const struct hf_transport *transport);
 /*
  * Open a transport to only the arbiter with this index, which must be less than
- * hf_arbiters_count. The caller closes *one. The errors are those of hf_open.
+ * hf_arbiters_count, which must be more than 1. The caller closes *one. The
+ * errors are those of hf_open.
  */
 enum hf_err hf_arbiters_open(struct hf_sys *sys,
                              const struct hf_transport *transport, size_t index,

@@ -288,7 +288,7 @@ static enum hf_err request_certificate(struct enrolling *enrolling,
 
     enrolling->config.proxy = NULL;
     if (hf_fetch_ca(enrolling->join_token, trust.proxy, &trust.ca, error) ||
-        hf_https_client_new(store, &trust, &http, error) ||
+        hf_https_client_new(store, store, &trust, &http, error) ||
         hf_remote_new(enrolling->sys, store, http, &no_files, &transport,
                       error)) {
         hf_config_clear(&trust);

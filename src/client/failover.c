@@ -34,7 +34,7 @@ void hf_failover_clear(struct hf_failover *failover)
 {
     for (size_t i = 0; i < HF_RETRY_SLOTS; i++)
         drop_call(failover, i);
-    for (size_t i = 0; i < failover->http->endpoints.count; i++)
+    for (size_t i = 0; i < HF_ADDRESSES_MAX; i++)
         failover->causes[i].code = HF_ERR_OK;
     failover->answer = NULL;
     failover->is_unsettled = failover->is_timed_out = false;
@@ -242,6 +242,10 @@ enum hf_err hf_failover_error(const struct hf_failover *failover,
                 error, is_refusal(error) ? error->code : cause.code, "%s%s%s",
                 error->text, error->text[0] ? "; " : "", cause.text);
     }
+    if (failover->http->follows_arbiters && !failover->http->has_had_answer &&
+        !is_refusal(error))
+        (void)hf_error_set(error, error->code, "%.600s; " HF_REPLACED_ADVICE,
+                           error->text);
     if (failover->is_unsettled)
         (void)hf_error_set(error, error->code,
                            "%s; the request may have been carried out, so "

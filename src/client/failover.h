@@ -19,6 +19,11 @@
  * next address (a hedged request). */
 #define HF_FAILOVER_HEDGE hf_span_ms(1000)
 
+/* What to tell a host that reaches none of the arbiters that it knows. */
+#define HF_REPLACED_ADVICE                                                     \
+    "if all servers were replaced, run lockctl host enroll with a new join "   \
+    "token"
+
 /* The state of one request. The caller sets the first four members and zeroes
  * the rest. The struct must not be moved while it is in use. */
 struct hf_failover {

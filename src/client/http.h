@@ -83,6 +83,11 @@ struct hf_http_client {
      * error rather than silence. So a slow request is never sent a second
      * time. */
     bool is_local;
+    /* The caller sets this to let `run` replace `addresses` with those that the
+     * arbiters announce. Calls in progress go on, although their index may then
+     * stand for another address. */
+    bool follows_arbiters;
+    bool has_had_answer; /* of any status, while it followed the arbiters */
 };
 
 #endif

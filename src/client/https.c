@@ -12,8 +12,11 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "api/enrollment.h"
+#include "api/wire.h"
 #include "base/file.h"
 #include "base/words.h"
+#include "client/discovery.h"
 #include "client/https.h"
 #include "client/https_trust.h"
 #include "client/login.h"
@@ -21,14 +24,25 @@
 
 #define PEM_BEGIN "-----BEGIN"
 
-enum { READ_MS = 1000, PEM_MAX = 65536 };
+enum { READ_MS = 1000, PEM_MAX = 65536, URL_SIZE = 512 };
+
+/* The configured addresses are asked for the arbiters if this many calls in a
+ * row have had no answer, but not more often than every LOOK_EVERY. */
+enum { UNANSWERED_MAX = 2 };
+#define LOOK_EVERY hf_span_ms(5000)
 
 /* The state of one arbiter address. While DNS fails for its name, we connect to
  * the IP address that answered last, so that a job survives an outage of the
  * name servers. The certificate is still checked against the name. */
 struct host {
+    char url[URL_SIZE];
     char last_ip[64];  /* in the format of CURLOPT_CONNECT_TO, or "" */
     bool uses_last_ip; /* the next call skips DNS and uses last_ip */
+};
+
+struct host_list {
+    struct host at[HF_ADDRESSES_MAX];
+    size_t count;
 };
 
 struct https_client {
@@ -36,8 +50,12 @@ struct https_client {
     CURLM *multi;
     struct hf_time now;
     char *store;
-    char *addresses; /* "https://a:1", NUL, "https://b:2", NUL */
-    struct host hosts[HF_ADDRESSES_MAX];
+    struct host_list hosts;      /* behind client.addresses */
+    struct host_list configured; /* those of `store` */
+    /* The calls that ask `configured` for the arbiters, in the same order. */
+    struct hf_http_call lookups[HF_ADDRESSES_MAX];
+    struct hf_time look_at;  /* the earliest time for the next lookups */
+    unsigned int unanswered; /* the calls since the last answer */
     struct hf_config config;
     struct hf_time read_at; /* when to read the configuration again */
     /* The setting arbiter_id as it was at the start. It is never reloaded,
@@ -62,9 +80,92 @@ struct transfer {
     char why[CURL_ERROR_SIZE];
 };
 
+static const struct hf_http_request lookup = {.method = "GET",
+                                              .target = "/readyz"};
+
 static struct https_client *https_client_of(struct hf_http_client *client)
 {
     return (struct https_client *)client;
+}
+
+/* ---- addresses ----------------------------------------------------------- */
+
+static enum hf_err read_hosts(const char *store, struct host_list *to,
+                              struct hf_error *error)
+{
+    to->count = 0;
+    for (const char *at = store; *at; at += strspn(at, ", ")) {
+        size_t size = strcspn(at, ", ");
+
+        if (!hf_begins_with(at, "https://") || size == strlen("https://") ||
+            size >= URL_SIZE || to->count == HF_ADDRESSES_MAX)
+            return hf_error_set(
+                error, HF_ERR_USAGE,
+                "store \"%.200s\": use https://HOST:PORT, or up "
+                "to %d of them with commas in between",
+                store, HF_ADDRESSES_MAX);
+        to->at[to->count] = (struct host){.url = ""};
+        memcpy(to->at[to->count++].url, at, size - (at[size - 1] == '/'));
+        at += size;
+    }
+    return HF_ERR_OK;
+}
+
+static bool has_host(const struct host_list *list, const struct host *host)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (strcmp(list->at[i].url, host->url) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Use the hosts of `wanted`. Those that stay keep their state, and nearly all
+ * keep their index. Returns whether anything has changed. */
+static bool replace_hosts(struct https_client *client,
+                          const struct host_list *wanted)
+{
+    struct hf_endpoints *endpoints = &client->client.endpoints;
+    struct host_list *hosts = &client->hosts;
+    bool has_changed = false;
+
+    for (size_t i = hosts->count; i-- > 0;) {
+        if (!has_host(wanted, &hosts->at[i])) {
+            hosts->at[i] = hosts->at[--hosts->count];
+            has_changed = true;
+        }
+    }
+    for (size_t i = 0; i < wanted->count && hosts->count < HF_ADDRESSES_MAX;
+         i++) {
+        if (!has_host(hosts, &wanted->at[i])) {
+            hosts->at[hosts->count++] = wanted->at[i];
+            has_changed = true;
+        }
+    }
+    endpoints->count = hosts->count;
+    if (endpoints->current >= hosts->count)
+        endpoints->current = 0;
+    return has_changed;
+}
+
+/* Use the arbiters of `list` from now on, or the configured ones if it is "".
+ */
+static void follow(struct https_client *client, const char *list)
+{
+    struct hf_buf urls = HF_BUF_INIT(HF_DISCOVERY_BYTES_MAX);
+    struct host_list wanted;
+    struct hf_error ignored;
+    struct hf_sys sys;
+
+    hf_store_of_addresses(list, &urls);
+    if (!urls.failed &&
+        !read_hosts(*list ? urls.data : client->store, &wanted, &ignored) &&
+        replace_hosts(client, &wanted)) {
+        hf_sys_init_real(&sys);
+        /* If this fails, the next process learns the list again. */
+        (void)hf_discovery_save(&sys, client->store, list);
+    }
+    hf_buf_clear(&urls);
 }
 
 /* ---- callbacks of libcurl ------------------------------------------------ */
@@ -312,8 +413,7 @@ static bool set_up_transfer(const struct https_client *client,
     bool is_set;
     char *url;
 
-    if (asprintf(&url, "%s%s", client->client.addresses[call->address],
-                 request->target) < 0)
+    if (asprintf(&url, "%s%s", transfer->host->url, request->target) < 0)
         return false;
     options.url = url;
     is_set = hf_curl_set_up(easy, &options);
@@ -344,7 +444,9 @@ static struct transfer *transfer_new(struct https_client *client,
         return NULL;
     call->conn = transfer;
     transfer->call = call;
-    transfer->host = &client->hosts[call->address];
+    transfer->host = call->request == &lookup
+                         ? &client->configured.at[call->address]
+                         : &client->hosts.at[call->address];
     transfer->arbiter_id = client->arbiter_id;
     transfer->easy = curl_easy_init();
     if (set_up_transfer(client, transfer))
@@ -395,16 +497,10 @@ static enum hf_err add_token(struct https_client *client,
     return err;
 }
 
-static void https_submit(struct hf_http_client *self, struct hf_http_call *call,
-                         struct hf_time now)
+static void start_call(struct https_client *client, struct hf_http_call *call)
 {
-    struct https_client *client = https_client_of(self);
     struct transfer *transfer;
 
-    client->now = now;
-    if (self->reconnects[call->address] ||
-        hf_time_reached(client->read_at, now))
-        read_credentials(client);
     (void)hf_error_set(&call->error, HF_ERR_NOMEM, "out of memory");
     transfer = transfer_new(client, call);
     if (!transfer)
@@ -420,6 +516,46 @@ static void https_cancel(struct hf_http_client *self, struct hf_http_call *call)
 
     curl_multi_remove_handle(https_client_of(self)->multi, transfer->easy);
     transfer_free(transfer);
+}
+
+static void end_lookups(struct https_client *client)
+{
+    for (size_t i = 0; i < client->configured.count; i++) {
+        if (client->lookups[i].conn)
+            https_cancel(&client->client, &client->lookups[i]);
+        hf_buf_clear(&client->lookups[i].answer);
+    }
+}
+
+/* Ask the configured addresses that are no longer in use where the arbiters
+ * are. No request waits for them, because they are probably dead. */
+static void begin_lookups(struct https_client *client)
+{
+    end_lookups(client);
+    client->look_at = hf_time_add(client->now, LOOK_EVERY);
+    for (size_t i = 0; i < client->configured.count; i++) {
+        if (has_host(&client->hosts, &client->configured.at[i]))
+            continue;
+        client->lookups[i] =
+            (struct hf_http_call){.request = &lookup, .address = i};
+        hf_buf_init(&client->lookups[i].answer, 1 << 16);
+        start_call(client, &client->lookups[i]);
+    }
+}
+
+static void https_submit(struct hf_http_client *self, struct hf_http_call *call,
+                         struct hf_time now)
+{
+    struct https_client *client = https_client_of(self);
+
+    client->now = now;
+    if (self->reconnects[call->address] ||
+        hf_time_reached(client->read_at, now))
+        read_credentials(client);
+    start_call(client, call);
+    if (self->follows_arbiters && client->unanswered++ >= UNANSWERED_MAX &&
+        hf_time_reached(client->look_at, now))
+        begin_lookups(client);
 }
 
 static bool https_send_and_wait(struct hf_http_client *self, size_t address,
@@ -463,6 +599,28 @@ static void handle_answer(struct transfer *transfer)
     if (ip && *ip && !transfer->has_proxy)
         snprintf(host->last_ip, sizeof(host->last_ip),
                  strchr(ip, ':') ? "::[%s]:" : "::%s:", ip);
+}
+
+/* Follow the list of arbiters in an answer. A configured address that is ready
+ * but has no list is the service again, such as a proxy that has taken over the
+ * name. */
+static void learn_from_answer(struct https_client *client,
+                              const struct transfer *transfer)
+{
+    const struct hf_http_call *call = transfer->call;
+    struct curl_header *header;
+
+    client->client.has_had_answer = true;
+    if (call->status >= 300 && call->status != 409)
+        return;
+    if (curl_easy_header(transfer->easy, HF_ARBITERS_HEADER, 0, CURLH_HEADER,
+                         -1, &header) == CURLHE_OK) {
+        if (hf_discovery_is_list(header->value))
+            follow(client, header->value);
+    } else if (call->request == &lookup && client->unanswered) {
+        follow(client, "");
+    }
+    client->unanswered = 0;
 }
 
 static void handle_failure(struct transfer *transfer, CURLcode result)
@@ -536,6 +694,8 @@ static void https_run(struct hf_http_client *self, struct hf_time now)
             handle_answer(transfer);
         else
             handle_failure(transfer, message->data.result);
+        if (self->follows_arbiters && transfer->call->status)
+            learn_from_answer(client, transfer);
         https_cancel(self, transfer->call);
     }
 }
@@ -544,6 +704,7 @@ static void https_close(struct hf_http_client *self)
 {
     struct https_client *client = https_client_of(self);
 
+    end_lookups(client);
     if (client->multi)
         curl_multi_cleanup(client->multi);
     if (client->client.fd >= 0)
@@ -551,7 +712,6 @@ static void https_close(struct hf_http_client *self)
     hf_config_clear(&client->config);
     free(client->arbiter_id);
     free(client->store);
-    free(client->addresses);
     free(client);
 }
 
@@ -565,30 +725,18 @@ static const struct hf_http_client_ops https_ops = {
 
 /* ---- opening ------------------------------------------------------------- */
 
-static enum hf_err split_addresses(struct https_client *client,
-                                   const char *store, struct hf_error *error)
+static enum hf_err set_addresses(struct https_client *client, const char *store,
+                                 const char *addresses, struct hf_error *error)
 {
-    char *save = NULL;
-
-    client->addresses = strdup(store);
     client->store = strdup(store);
-    if (!client->addresses || !client->store)
+    if (!client->store)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    for (char *address = strtok_r(client->addresses, ", ", &save); address;
-         address = strtok_r(NULL, ", ", &save)) {
-        size_t size = strlen(address);
-
-        if (strncmp(address, "https://", 8) != 0 || !address[8] ||
-            client->client.endpoints.count == HF_ADDRESSES_MAX)
-            return hf_error_set(
-                error, HF_ERR_USAGE,
-                "store \"%.200s\": use https://HOST:PORT, or up "
-                "to %d of them with commas in between",
-                store, HF_ADDRESSES_MAX);
-        if (address[size - 1] == '/')
-            address[size - 1] = '\0';
-        client->client.addresses[client->client.endpoints.count++] = address;
-    }
+    if (read_hosts(store, &client->configured, error) ||
+        read_hosts(addresses, &client->hosts, error))
+        return error->code;
+    for (size_t i = 0; i < HF_ADDRESSES_MAX; i++)
+        client->client.addresses[i] = client->hosts.at[i].url;
+    client->client.endpoints.count = client->hosts.count;
     return HF_ERR_OK;
 }
 
@@ -605,7 +753,8 @@ static enum hf_err copy_arbiter_id(struct https_client *client, const char *id,
                : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
 }
 
-enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
+enum hf_err hf_https_client_new(const char *store, const char *addresses,
+                                struct hf_config *config,
                                 struct hf_http_client **made,
                                 struct hf_error *error)
 {
@@ -617,7 +766,7 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
     client->client.ops = &https_ops;
     client->client.wake_at = HF_TIME_NEVER;
     client->client.fd = epoll_create1(EPOLL_CLOEXEC);
-    err = split_addresses(client, store, error);
+    err = set_addresses(client, store, addresses, error);
     if (!err && client->client.fd >= 0 &&
         curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK)
         client->multi = curl_multi_init();

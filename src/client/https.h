@@ -13,10 +13,12 @@
 
 /*
  * Create a client for `store`, a comma-separated list of "https://HOST:PORT".
- * On success it takes over the strings of `config`, and leaves *config empty.
- * Errors: USAGE, CONFIG, NOMEM, UNAVAILABLE (lockrun-https is not installed).
+ * It begins with `addresses`, which has the same form. On success it takes over
+ * the strings of `config`, and leaves *config empty. Errors: USAGE, CONFIG,
+ * NOMEM, UNAVAILABLE (lockrun-https is not installed).
  */
-enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
+enum hf_err hf_https_client_new(const char *store, const char *addresses,
+                                struct hf_config *config,
                                 struct hf_http_client **made,
                                 struct hf_error *error);
 /* In a program without libcurl, call execv now, as hf_https_client_new would. A

@@ -47,7 +47,8 @@ static int exec_https_helper(char **words, char path[PATH_MAX])
     return errno;
 }
 
-enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
+enum hf_err hf_https_client_new(const char *store, const char *addresses,
+                                struct hf_config *config,
                                 struct hf_http_client **made,
                                 struct hf_error *error)
 {
@@ -55,6 +56,7 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
     char path[PATH_MAX] = "";
     int errnum;
 
+    (void)addresses;
     (void)config;
     (void)made;
     if (!words)
@@ -77,5 +79,5 @@ void hf_https_prepare(void)
 {
     struct hf_error error;
 
-    (void)hf_https_client_new("", NULL, NULL, &error);
+    (void)hf_https_client_new("", "", NULL, NULL, &error);
 }

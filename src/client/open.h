@@ -29,6 +29,8 @@ struct hf_open_options {
      * arbiter has its own history, so tools for people use this to give the
      * same answer each time. */
     bool keeps_order;
+    /* Use exactly these addresses, even if the arbiters announce others. */
+    bool keeps_addresses;
 };
 
 /* The store that the user has named, and where the name came from. */

@@ -541,3 +541,9 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
     *transport = &remote->transport;
     return HF_ERR_OK;
 }
+
+const struct hf_http_client *
+hf_remote_http(const struct hf_transport *transport)
+{
+    return ((const struct remote *)transport)->http;
+}

@@ -33,5 +33,8 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           const struct hf_remote_files *files,
                           struct hf_transport **transport,
                           struct hf_error *error);
+/* Return the HTTP client of a transport from hf_remote_new, which owns it. */
+const struct hf_http_client *
+hf_remote_http(const struct hf_transport *transport);
 
 #endif

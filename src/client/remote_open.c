@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/un.h>
 
+#include "client/discovery.h"
 #include "client/https.h"
 #include "client/owner_id.h"
 #include "client/remote.h"
@@ -56,13 +57,23 @@ static enum hf_err connect_https(struct hf_sys *sys,
     bool is_ordered =
         options->keeps_order ||
         (config.store_order && strcmp(config.store_order, "listed") == 0);
+    bool follows = !options->keeps_addresses &&
+                   hf_discovery_is_on(&config, options->store);
+    struct hf_buf saved = HF_BUF_INIT(HF_DISCOVERY_BYTES_MAX);
 
     if (!err)
         err = hf_config_read_credentials(hf_config_file(), &config, error);
+    if (follows)
+        hf_discovery_load(sys, &config, options->store, &saved);
     if (!err)
-        err = hf_https_client_new(options->store, &config, http, error);
+        err = hf_https_client_new(options->store,
+                                  saved.size ? saved.data : options->store,
+                                  &config, http, error);
+    if (!err)
+        (*http)->follows_arbiters = follows;
     if (!err && !is_ordered)
         begin_at_random_address(sys, &(*http)->endpoints);
+    hf_buf_clear(&saved);
     hf_config_clear(&config);
     return err;
 }

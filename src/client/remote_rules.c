@@ -29,9 +29,7 @@ void hf_rules_folder(char to[PATH_MAX])
                  (unsigned int)geteuid());
 }
 
-/* Open the user's folder and check that it is private. Returns a descriptor, or
- * -errno. */
-static int open_folder(struct hf_sys *sys, bool creates)
+int hf_rules_open_folder(struct hf_sys *sys, bool creates)
 {
     char path[PATH_MAX];
     struct stat about;
@@ -70,7 +68,7 @@ static bool name_file(const char *store_name, const char *class_name,
 static int write_file(struct hf_sys *sys, const char *name, bool appends,
                       const struct hf_buf *text)
 {
-    int folder = text->failed ? -ENOMEM : open_folder(sys, true);
+    int folder = text->failed ? -ENOMEM : hf_rules_open_folder(sys, true);
     int errnum;
 
     if (folder < 0)
@@ -123,7 +121,7 @@ enum hf_err hf_rules_remember(struct hf_sys *sys, const char *store_name,
 void hf_rules_forget(struct hf_sys *sys, const char *store_name,
                      const char *class_name)
 {
-    int folder = open_folder(sys, false);
+    int folder = hf_rules_open_folder(sys, false);
     char name[NAME_SIZE];
 
     if (folder < 0)
@@ -139,8 +137,9 @@ bool hf_rules_recall(struct hf_sys *sys, const char *store_name,
     struct hf_request request = {.kind = HF_REQUEST_DESCRIBE};
     char name[NAME_SIZE];
     char text[BYTES_MAX];
-    int folder =
-        name_file(store_name, class_name, name) ? open_folder(sys, false) : -1;
+    int folder = name_file(store_name, class_name, name)
+                     ? hf_rules_open_folder(sys, false)
+                     : -1;
     ssize_t size;
     int fd;
 

@@ -22,6 +22,9 @@
 
 /* Write the path of this user's folder to `to`. */
 void hf_rules_folder(char to[PATH_MAX]);
+/* Open the user's folder and check that it is private. Returns a descriptor, or
+ * -errno. */
+int hf_rules_open_folder(struct hf_sys *sys, bool creates);
 /* Save the rules of an open class. Error: CONFIG, whose message gives the
  * folder and the reason. */
 enum hf_err hf_rules_remember(struct hf_sys *sys, const char *store_name,

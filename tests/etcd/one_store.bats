@@ -147,10 +147,10 @@ doctor_says() {
     local -A address
     "$HF_SRC/tests/lib/certificates" "$D"
     echo 'oidc: {issuer: "https://127.0.0.1:1", client: holdfast}' >login.yaml
-    serve with --store="etcd:$etcd_urls" --config=login.yaml
-    first_epoch
-    serve also --store="etcd:$etcd_urls" --config=login.yaml
     serve without --store="etcd:$etcd_urls"
+    first_epoch
+    serve with --store="etcd:$etcd_urls" --config=login.yaml
+    serve also --store="etcd:$etcd_urls" --config=login.yaml
 
     for pair in 'with without' 'without with'; do
         within 30 doctor_says "^warning  issuer *${address[without]}: lacks oidc" $pair

@@ -18,9 +18,7 @@
 enum { NOW_S = 1000, SKEW_S = 60 };
 
 static const struct hf_wall now = {NOW_S * INT64_C(1000000000)};
-static const struct hf_yaml_node shop = {.text = "shop", .size = 4};
-static const struct hf_yaml_node namespaces = {.first = &shop};
-static const struct arbiter_oidc_options rules = {
+static const struct arbiter_issuer rules = {
     .issuer = "https://example.org",
     .client = "holdfast",
     /* An arbiter does not offer HMAC, but it lets us try far more inputs.
@@ -28,7 +26,7 @@ static const struct arbiter_oidc_options rules = {
     .algorithm = "HS256",
     .claim = "email",
     .name = "prod",
-    .namespaces = &namespaces,
+    .namespaces = "shop",
 };
 static json_t *keys;
 

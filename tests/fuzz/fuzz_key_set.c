@@ -4,6 +4,7 @@
  * The first line of the input is a token, and the rest is a key set. A token
  * that is accepted must be refused once its signature is cut off.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,15 +14,16 @@
 static bool is_accepted(const char *algorithm, const struct json_t *keys,
                         const char *token)
 {
-    const struct arbiter_oidc_options rules = {.issuer = "https://example.org",
-                                               .client = "holdfast",
-                                               .algorithm = algorithm,
-                                               .claim = "sub"};
+    static struct arbiter_issuer rules = {
+        .issuer = "https://example.org", .client = "holdfast", .claim = "sub"};
     struct hf_buf names = HF_BUF_INIT(FUZZ_BYTES_MAX);
     char identity[HF_IDENTITY_SIZE];
     struct hf_error error;
-    enum hf_err err = arbiter_jwt_check(
-        &rules, keys, token, (struct hf_wall){0}, identity, &names, &error);
+    enum hf_err err;
+
+    snprintf(rules.algorithm, sizeof(rules.algorithm), "%s", algorithm);
+    err = arbiter_jwt_check(&rules, keys, token, (struct hf_wall){0}, identity,
+                            &names, &error);
 
     must(!err || fuzz_is_valid_error(&error, err));
     hf_buf_clear(&names);

@@ -35,8 +35,6 @@ static void read_for_arbiter(const char *path)
         must(options.store && options.connections.number > 0);
         must(arbiter_members(options.persons, options.readers, &members,
                              &count));
-        (void)is_accepted(arbiter_check_proxies(options.proxies, &error),
-                          &error);
     }
     free(members);
     arbiter_config_clear(&config);

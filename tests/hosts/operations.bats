@@ -72,8 +72,7 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
     within 300 is_up s3
     on s3 'dpkg -i packages/*.deb'
     exits 2 'failure  arbiter      https://s3:7420' web1 'lockctl doctor'
-    exits 78 'etcdctl member remove' s1 'arbiter bootstrap main s1 s2 s3
-        ssh s3 arbiter join /dev/stdin <s3.join'
+    exits 78 'arbiter remove s3' s1 'arbiter add s3 | ssh s3 arbiter join /dev/stdin'
     guide 'Replace a dead server'
     becomes_healthy
     job_lives

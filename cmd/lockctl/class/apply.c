@@ -85,7 +85,8 @@ static void warn_of_new_keys(const struct hf_policy_out *out)
         if (!field[0])
             /* A change without a field concerns the whole class. */
             added_or_removed = change->name;
-        if (strcmp(change->name, added_or_removed) == 0 ||
+        if (strcmp(change->kind, "class") != 0 ||
+            strcmp(change->name, added_or_removed) == 0 ||
             (strcmp(field, "key") != 0 && strcmp(field, "scope") != 0 &&
              strcmp(field, "slots") != 0))
             continue;

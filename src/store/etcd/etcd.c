@@ -587,6 +587,16 @@ const char *hf_etcd_notice(struct hf_store *store)
     return etcd->last_notice[0] ? etcd->last_notice : NULL;
 }
 
+struct hf_dialer *hf_etcd_dialer(struct hf_store *store)
+{
+    return hf_grpc_dialer(etcd_of(store)->grpc);
+}
+
+const char *hf_etcd_servers(const struct hf_store *store)
+{
+    return ((const struct hf_etcd *)store)->servers;
+}
+
 uint64_t hf_etcd_commits(const struct hf_store *store)
 {
     return ((const struct hf_etcd *)store)->commits;

@@ -75,6 +75,9 @@ enum hf_err hf_etcd_new(struct hf_sys *sys,
                         struct hf_dialer *dialer, struct hf_durable_file *state,
                         struct hf_store **store, struct hf_error *error);
 
+/* Return the dialer of hf_etcd_new, which the handle still owns. */
+struct hf_dialer *hf_etcd_dialer(struct hf_store *store);
+
 /*
  * Read the credentials and look up the host names again. Calls in flight are
  * not affected. Errors: CONFIG, DENIED, NOMEM. A credential that could not be
@@ -94,6 +97,16 @@ int64_t hf_etcd_certificate_expires(const struct hf_store *store);
  * store.
  */
 const char *hf_etcd_notice(struct hf_store *store);
+
+enum { HF_ETCD_SERVERS_SIZE = 1024 };
+
+/*
+ * Return the names of etcd's voting members, separated by commas, as they were
+ * when the store was last found in service. Returns "" if that has not happened
+ * yet, or if the peer URL of a member NAME is not https://NAME:2380, which
+ * means that "arbiter join" has not set it up. The text changes in place.
+ */
+const char *hf_etcd_servers(const struct hf_store *store);
 
 enum { HF_ETCD_SECRET_SIZE = 16 };
 

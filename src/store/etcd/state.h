@@ -86,6 +86,10 @@ struct hf_etcd {
     uint64_t cluster; /* etcd's cluster id */
     struct hf_etcd_member members[HF_ETCD_MEMBERS_MAX];
     size_t member_count;
+    /* The names of `members`, and the same from the last round that found the
+     * store in service; see hf_etcd_servers. */
+    char member_names[HF_ETCD_SERVERS_SIZE];
+    char servers[HF_ETCD_SERVERS_SIZE];
     uint64_t revision; /* the newest revision seen in any answer */
     struct hf_etcd_round round;
     struct hf_etcd_last_seen last_seen;

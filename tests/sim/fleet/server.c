@@ -182,13 +182,15 @@ static void trail_path(const struct server *server, size_t cluster,
 
 static void read_settings(struct arbiter_options *options)
 {
+    static struct arbiter_issuer provider = {.issuer = "https://login.example",
+                                             .client = "holdfast",
+                                             .scope = "openid"};
+    static struct arbiter_access access = {
+        .issuers = &provider, .issuer_count = 1, .proxies = "cert:stranger"};
     int64_t limit = fleet.plan.has_low_limits ? 60 : 100000;
 
     *options = (struct arbiter_options){
-        .proxies = "cert:stranger",
-        .oidc = {.issuer = "https://login.example",
-                 .client = "holdfast",
-                 .scope = "openid"},
+        .access = &access,
         .operations.number = 2 * limit,
         .identity_connections.number = limit,
         .identity_requests.number = limit,
@@ -375,7 +377,7 @@ void server_install(struct server *server, size_t index)
     server->machine = machine_new("arbiter%zu", index + 1);
     server->machine->handshake_time = between(&random, MS, 20 * MS);
     server->platform = (struct arbiter_platform){
-        &platform_ops, &server->machine->sys, 0, NULL};
+        &platform_ops, &server->machine->sys, 0, NULL, NULL};
     server->disk.machine = server->machine;
     server->disk.write_time = 5 * MS;
     server->disk.random = world_random("disk", index);

@@ -454,3 +454,8 @@ void hf_grpc_cancel(struct hf_grpc *grpc, struct hf_rpc *call)
         grpc->ready.end = link;
     call->is_ready = false;
 }
+
+struct hf_dialer *hf_grpc_dialer(struct hf_grpc *grpc)
+{
+    return grpc->dialer;
+}

@@ -23,6 +23,8 @@ struct hf_grpc;
  * Returns NULL if memory ran out.
  */
 struct hf_grpc *hf_grpc_new(struct hf_dialer *dialer);
+/* Return the dialer, which the handle still owns. */
+struct hf_dialer *hf_grpc_dialer(struct hf_grpc *grpc);
 /*
  * Set the key that is read to test whether a member works. The key need not
  * exist, but the etcd user must be allowed to read it. The string is not

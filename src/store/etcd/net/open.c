@@ -17,6 +17,7 @@
 struct tcp_dialer {
     struct hf_dialer dialer; /* must be the first member */
     struct hf_resolver *resolver;
+    bool has_new_endpoints;        /* since the last call of `resolve` */
     struct hf_connection_tls *tls; /* NULL for plain HTTP */
 };
 
@@ -36,7 +37,11 @@ static struct hf_channel *dial(struct hf_dialer *dialer,
 
 static bool resolve(struct hf_dialer *dialer, struct hf_time now)
 {
-    return hf_resolver_step(tcp_of(dialer)->resolver, &dialer->endpoints, now);
+    struct tcp_dialer *tcp = tcp_of(dialer);
+    bool has_new = tcp->has_new_endpoints;
+
+    tcp->has_new_endpoints = false;
+    return hf_resolver_step(tcp->resolver, &dialer->endpoints, now) || has_new;
 }
 
 static struct hf_time resolve_at(const struct hf_dialer *dialer)
@@ -158,4 +163,18 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
         return hf_etcd_new(sys, options, dialer, state, store, error);
     dialer->ops->close(dialer);
     return err;
+}
+
+enum hf_err hf_etcd_set_endpoints(struct hf_store *store, const char *endpoints,
+                                  struct hf_error *error)
+{
+    struct tcp_dialer *tcp = tcp_of(hf_etcd_dialer(store));
+    struct hf_endpoint_list given;
+
+    if (hf_endpoints_read(endpoints, &given, error))
+        return error->code;
+    if (!hf_resolver_replace(&tcp->resolver, &given, &tcp->dialer.endpoints))
+        return no_memory(error);
+    tcp->has_new_endpoints = true;
+    return HF_ERR_OK;
 }

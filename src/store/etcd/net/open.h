@@ -20,5 +20,9 @@ enum hf_err hf_dialer_open(const struct hf_etcd_options *options,
 enum hf_err hf_etcd_open(struct hf_sys *sys,
                          const struct hf_etcd_options *options,
                          struct hf_store **store, struct hf_error *error);
+/* Replace the endpoints of a store from hf_etcd_open with others of the same
+ * scheme. Open connections stay in use. Errors: USAGE, NOMEM. */
+enum hf_err hf_etcd_set_endpoints(struct hf_store *store, const char *endpoints,
+                                  struct hf_error *error);
 
 #endif

@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -177,6 +178,28 @@ struct hf_resolver *hf_resolver_new(const struct hf_endpoint_list *given,
         name->fd = -1;
     }
     return resolver;
+}
+
+bool hf_resolver_replace(struct hf_resolver **resolver,
+                         const struct hf_endpoint_list *given,
+                         struct hf_endpoint_list *endpoints)
+{
+    struct hf_resolver *old = *resolver;
+    struct hf_resolver *fresh = hf_resolver_new(given, old->epoll);
+
+    if (!fresh)
+        return false;
+    for (size_t i = 0; i < fresh->count; i++) {
+        for (size_t j = 0; j < old->count; j++) {
+            if (strcmp(old->names[j].found.at[0].authority,
+                       given->at[i].authority) == 0)
+                fresh->names[i].found = old->names[j].found;
+        }
+    }
+    hf_resolver_free(old);
+    *resolver = fresh;
+    merge_addresses(fresh, endpoints);
+    return true;
 }
 
 void hf_resolver_free(struct hf_resolver *resolver)

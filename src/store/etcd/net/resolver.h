@@ -19,6 +19,12 @@ struct hf_resolver;
  */
 struct hf_resolver *hf_resolver_new(const struct hf_endpoint_list *given,
                                     int epoll);
+/* Replace *resolver with one for `given`, and update `endpoints`. A name that
+ * both have keeps its addresses. Returns false if memory ran out, and has then
+ * changed nothing. */
+bool hf_resolver_replace(struct hf_resolver **resolver,
+                         const struct hf_endpoint_list *given,
+                         struct hf_endpoint_list *endpoints);
 /* Free the resolver, which may be NULL, without waiting for running lookups. */
 void hf_resolver_free(struct hf_resolver *resolver);
 /* Make hf_resolver_step look up all names again within a second. */

@@ -375,6 +375,31 @@ static void handle_status(struct hf_etcd *etcd,
     }
 }
 
+/* Write the names of the voting members, as hf_etcd_servers describes them. */
+static void list_names(const Hf__MemberListResponse *answer,
+                       char to[HF_ETCD_SERVERS_SIZE])
+{
+    size_t size = 0;
+
+    to[0] = '\0';
+    for (size_t i = 0; i < answer->n_members; i++) {
+        const Hf__Member *member = answer->members[i];
+        char url[128];
+
+        /* A member that was added has no name until it has started. */
+        if (member->is_learner || !member->name[0])
+            continue;
+        snprintf(url, sizeof(url), "https://%s:2380", member->name);
+        size += (size_t)snprintf(to + size, HF_ETCD_SERVERS_SIZE - size, "%s%s",
+                                 size ? "," : "", member->name);
+        if (size >= HF_ETCD_SERVERS_SIZE || member->n_peer_urls != 1 ||
+            strcmp(member->peer_urls[0], url) != 0) {
+            to[0] = '\0';
+            return;
+        }
+    }
+}
+
 static void handle_members(struct hf_etcd *etcd,
                            const Hf__MemberListResponse *answer)
 {
@@ -389,6 +414,7 @@ static void handle_members(struct hf_etcd *etcd,
         if (!answer->members[i]->is_learner)
             etcd->members[etcd->member_count++].id = answer->members[i]->id;
     }
+    list_names(answer, etcd->member_names);
     ask_txn(etcd, etcd->round.commit.revision ? HF_STEP_COMMIT : HF_STEP_LAST);
 }
 
@@ -461,6 +487,8 @@ static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     round->refusal.code = HF_ERR_OK;
     round->passed_on = etcd->connection;
     round->term = round->first_term;
+    if (!etcd->checks.failed[0] && !etcd->last_seen.memory.is_unused)
+        memcpy(etcd->servers, etcd->member_names, sizeof(etcd->servers));
     if (revision > etcd->revision)
         etcd->revision = revision;
     if (is_canary_due(etcd)) {

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The members of etcd, through etcdctl; see members.h. */
+#include "arbiter/setup/members.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "arbiter/config/servers.h"
+#include "arbiter/net/tls_ca.h"
+#include "arbiter/setup/bootstrap.h"
+#include "arbiter/setup/program.h"
+#include "base/file.h"
+#include "base/sys.h"
+
+enum { TEXT_MAX = 65536, LOCK_WAIT_MS = 120000 };
+
+/* Put `pem` into a memfd that stays open, and its path into `variable`. */
+static bool pass_pem(const char *variable, const struct hf_buf *pem)
+{
+    int fd = memfd_create("pem", 0);
+    char path[64];
+
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    return fd >= 0 && !hf_write_all(fd, pem->data, pem->size) &&
+           !setenv(variable, path, 1);
+}
+
+enum hf_err members_open(struct members *members, const char *authority,
+                         struct hf_error *error)
+{
+    struct hf_buf ca = HF_BUF_INIT(TEXT_MAX);
+    struct hf_buf client = HF_BUF_INIT(TEXT_MAX);
+    enum hf_err err = hf_tls_ca_sign(authority, NULL, &ca, &client, error);
+
+    hf_buf_init(&members->servers, ARBITER_LIST_MAX);
+    hf_buf_init(&members->output, TEXT_MAX);
+    if (!err &&
+        (!pass_pem("ETCDCTL_CACERT", &ca) ||
+         !pass_pem("ETCDCTL_CERT", &client) ||
+         !pass_pem("ETCDCTL_KEY", &client) || unsetenv("ETCDCTL_WRITE_OUT")))
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    hf_tls_pem_clear(&ca);
+    hf_tls_pem_clear(&client);
+    return err;
+}
+
+void members_close(struct members *members)
+{
+    /* Give etcdctl two seconds to release the lock, which otherwise expires. */
+    if (members->locker > 0 && kill(members->locker, SIGTERM) == 0) {
+        for (int i = 0; i < 100 && !waitpid(members->locker, NULL, WNOHANG);
+             i++)
+            (void)poll(NULL, 0, 20);
+    }
+    hf_buf_clear(&members->servers);
+    hf_buf_clear(&members->output);
+}
+
+static enum hf_err choose_endpoints(const struct members *members,
+                                    const char *server, struct hf_error *error)
+{
+    const char *names = server ? server : members->servers.data;
+    struct hf_buf urls = HF_BUF_INIT(TEXT_MAX);
+    bool is_set;
+
+    servers_print(names ? names : "", "https://", 2379, &urls);
+    is_set = urls.size && !setenv("ETCDCTL_ENDPOINTS", urls.data, 1) &&
+             !setenv("ETCDCTL_COMMAND_TIMEOUT", server ? "2s" : "10s", 1);
+    hf_buf_clear(&urls);
+    return is_set ? HF_ERR_OK
+                  : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+}
+
+enum hf_err members_etcdctl(struct members *members, const char *server,
+                            const char *const *argv, struct hf_error *error)
+{
+    if (choose_endpoints(members, server, error))
+        return error->code;
+    return program_run(&members->output, argv, error);
+}
+
+/* Read a line "ID, STATUS, NAME, PEER, CLIENT, LEARNER". Returns false for any
+ * other line, such as a warning of etcdctl. */
+static bool read_member(const char *line, struct member *to)
+{
+    const char *peer = strstr(line, "://");
+    const char *client = peer ? strchr(peer, ',') : NULL;
+
+    if (!client || sscanf(line, "%16[0-9a-f]", to->id) != 1 ||
+        line[strlen(to->id)] != ',' ||
+        sscanf(peer, "://%63[^:]", to->name) != 1)
+        return false;
+    to->has_started = strstr(client, "://") != NULL;
+    to->is_learner = strcmp(strrchr(line, ','), ", true") == 0;
+    return true;
+}
+
+enum hf_err members_list(struct members *members, struct hf_error *error)
+{
+    struct hf_buf *servers = &members->servers;
+
+    members->count = 0;
+    if (members_etcdctl(members, NULL, ARGV("etcdctl", "member", "list"),
+                        error))
+        return error->code;
+    for (char *rest = members->output.data;
+         rest && members->count < MEMBERS_MAX;)
+        members->count +=
+            read_member(strsep(&rest, "\n"), &members->at[members->count]);
+    if (!members->count)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "etcdctl lists no members");
+    hf_buf_reset(servers);
+    for (size_t i = 0; i < members->count; i++) {
+        if (!members->at[i].is_learner)
+            (void)hf_buf_printf(servers, "%s%s", servers->size ? "," : "",
+                                members->at[i].name);
+    }
+    return HF_ERR_OK;
+}
+
+const struct member *members_find(const struct members *members,
+                                  const char *name)
+{
+    for (size_t i = 0; i < members->count; i++) {
+        if (strcasecmp(members->at[i].name, name) == 0)
+            return &members->at[i];
+    }
+    return NULL;
+}
+
+bool members_answers(struct members *members, const char *name)
+{
+    struct hf_error ignored;
+
+    /* Several attempts outlast an election. */
+    for (int i = 0; i < 3; i++) {
+        if (!members_etcdctl(members, name, ARGV("etcdctl", "get", "health"),
+                             &ignored))
+            return true;
+    }
+    return false;
+}
+
+enum hf_err members_check_room(struct members *members, struct hf_error *error)
+{
+    for (size_t i = 0; i < members->count; i++) {
+        const char *name = members->at[i].name;
+
+        if (members->at[i].is_learner)
+            return hf_error_set(
+                error, HF_ERR_CONFIG,
+                "%s has not finished joining, so nothing was changed; "
+                "add it again, or run: arbiter remove %s",
+                name, name);
+        if (!members_answers(members, name))
+            return hf_error_set(
+                error, HF_ERR_UNAVAILABLE,
+                "etcd on %s does not answer, and one more member would put the "
+                "majority at risk, so nothing was changed; start it, "
+                "or run: arbiter remove %s",
+                name, name);
+    }
+    if (members->count >= ARBITER_SERVERS_MAX)
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "a cluster has at most %d servers; first run: arbiter remove NAME",
+            ARBITER_SERVERS_MAX);
+    return HF_ERR_OK;
+}
+
+/* "etcdctl lock" prints a line when it has the lock, and releases the lock at
+ * SIGTERM. Holdfast's own locks would not do, since a store may be sealed. */
+static _Noreturn void exec_locker(pid_t parent, int output)
+{
+    int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+
+    if (!prctl(PR_SET_PDEATHSIG, SIGKILL) && getppid() == parent && null >= 0 &&
+        dup2(output, STDOUT_FILENO) >= 0 && dup2(null, STDERR_FILENO) >= 0)
+        execlp("etcdctl", "etcdctl", "lock", "holdfast-members", (char *)NULL);
+    _exit(127);
+}
+
+enum hf_err members_lock(struct members *members, struct hf_error *error)
+{
+    struct pollfd output = {.events = POLLIN};
+    pid_t parent = getpid();
+    int ends[2];
+
+    if (choose_endpoints(members, NULL, error))
+        return error->code;
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot create a pipe");
+    members->locker = fork();
+    if (members->locker == 0)
+        exec_locker(parent, ends[1]);
+    (void)close(ends[1]);
+    /* This end stays open, so that etcdctl gets no SIGPIPE. */
+    output.fd = ends[0];
+    if (poll(&output, 1, LOCK_WAIT_MS) == 1 && output.revents == POLLIN)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_UNAVAILABLE,
+        "another server is being removed, or etcd accepts no writes, so "
+        "nothing was changed; see lockctl doctor, and try again");
+}
+
+enum hf_err members_await(enum hf_err (*step)(void *context,
+                                              struct hf_error *error),
+                          void *context, const char *what, int seconds,
+                          struct hf_error *error)
+{
+    enum hf_err err = step(context, error);
+    struct hf_time until;
+    struct hf_sys sys;
+
+    if (err == HF_ERR_UNAVAILABLE)
+        printf("waiting for %s\n", what);
+    (void)fflush(stdout);
+    hf_sys_init_real(&sys);
+    until = hf_time_add(sys.steady(&sys), hf_span_ms(1000LL * seconds));
+    while (err == HF_ERR_UNAVAILABLE &&
+           !hf_time_reached(until, sys.steady(&sys))) {
+        (void)sleep(1);
+        err = step(context, error);
+    }
+    return err ? hf_error_wrap(error, "waited in vain for %s", what)
+               : HF_ERR_OK;
+}

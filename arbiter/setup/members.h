@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Reads and changes the members of etcd with etcdctl, for the commands "add",
+ * "join" and "remove". A process can have only one struct members, because
+ * etcdctl gets its settings from the environment. All functions block. Unless
+ * noted, their errors are UNAVAILABLE and NOMEM.
+ */
+#ifndef ARBITER_SETUP_MEMBERS_H
+#define ARBITER_SETUP_MEMBERS_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "base/buf.h"
+
+enum { MEMBERS_MAX = 16 };
+
+struct member {
+    char id[17];   /* in hexadecimal */
+    char name[64]; /* the host in its peer URL */
+    bool has_started;
+    bool is_learner; /* it copies the data, but does not vote yet */
+};
+
+/* Initialize this struct with zeros. */
+struct members {
+    struct member at[MEMBERS_MAX]; /* from the last members_list */
+    size_t count;
+    struct hf_buf servers; /* the names of those to ask, separated by commas */
+    struct hf_buf output;  /* of the last etcdctl */
+    pid_t locker;          /* the process of members_lock, or 0 */
+};
+
+/* Prepare to use etcd with a certificate from `authority`, which is etcd's CA
+ * with its key, as PEM. No file is written. The caller then fills in `servers`,
+ * and calls members_close even after an error. Errors: CONFIG, NOMEM. */
+enum hf_err members_open(struct members *members, const char *authority,
+                         struct hf_error *error);
+/* Release the lock, if it is held, and free the buffers. */
+void members_close(struct members *members);
+
+/* Run `argv`, which begins with "etcdctl". If `server` is NULL, it may use any
+ * server; otherwise it uses only that one, with a short timeout. */
+enum hf_err members_etcdctl(struct members *members, const char *server,
+                            const char *const *argv, struct hf_error *error);
+/* Read the list of members, and ask its voting members from now on. */
+enum hf_err members_list(struct members *members, struct hf_error *error);
+/* Return the member `name`, in any case of letters, or NULL. */
+const struct member *members_find(const struct members *members,
+                                  const char *name);
+/* Does this server's etcd answer, and is it in contact with a majority? */
+bool members_answers(struct members *members, const char *name);
+/* Check that one more member can be added: there is room, no other server is
+ * joining, and all members answer. Further error: CONFIG. */
+enum hf_err members_check_room(struct members *members, struct hf_error *error);
+/* Wait until no other command on any server changes the members, and keep them
+ * from doing so until members_close or the end of this process. */
+enum hf_err members_lock(struct members *members, struct hf_error *error);
+/*
+ * Call `step` once a second until it succeeds or `seconds` have passed, and
+ * return its last result. Only UNAVAILABLE is retried. If the first call fails,
+ * this prints that it waits for `what`.
+ */
+enum hf_err members_await(enum hf_err (*step)(void *context,
+                                              struct hf_error *error),
+                          void *context, const char *what, int seconds,
+                          struct hf_error *error);
+
+#endif
