@@ -2,7 +2,7 @@
 # Envoy in front of two arbiters that share an etcd cluster: envoy -c envoy.yaml
 #
 # Change the addresses, the name arbiter.example.org and the files in /etc/envoy/holdfast.
-# Add the name in Envoy's certificate to the setting "proxies" of each arbiter; see arbiter(8).
+# Add the name in Envoy's certificate to the setting "proxies" of the policy; see arbiter(8).
 #
 # envoy-certificate.yaml and envoy-ca.yaml give the paths of the certificates. Envoy reloads these
 # when a file is renamed into their directory. To get them from SPIRE, apply envoy-spire.patch.

@@ -6,3 +6,5 @@ holdfast_cluster: main
 holdfast_name: "{{ inventory_hostname | lower }}"
 # The users of a host who may take locks, besides root. They must exist.
 holdfast_users: []
+# Servers to take out of the cluster. They must no longer be in the group holdfast_servers.
+holdfast_removed_servers: []

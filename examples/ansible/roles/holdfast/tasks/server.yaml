@@ -6,6 +6,17 @@
     get_checksum: false
   register: holdfast_authority
 
+- name: Look for the policy, which a cluster has from its first epoch on
+  ansible.builtin.stat:
+    path: /var/lib/holdfast-arbiter/policy.json
+    get_checksum: false
+  register: holdfast_policy
+
+- name: Check that no server is both wanted and removed
+  ansible.builtin.assert:
+    that: holdfast_removed_servers | intersect(groups.holdfast_servers) | length == 0
+    quiet: true
+
 # Choose a server that has already joined, because only such a server has the cluster's CAs.
 # In a new cluster, choose the first server, which then creates them.
 - name: Choose the server that writes the join files
@@ -21,9 +32,17 @@
   ansible.builtin.assert:
     that: >-
       hostvars[holdfast_source].holdfast_authority.stat.exists | default(false)
-      or groups.holdfast_servers is subset(ansible_play_hosts)
+      or (groups.holdfast_servers is subset(ansible_play_hosts) and not holdfast_removed_servers)
     fail_msg: Run the role for all servers, or for one that has joined as well.
     quiet: true
+
+# Remove before adding, because no server can be added while another is dead.
+- name: Remove servers
+  ansible.builtin.command: arbiter remove {{ item | quote }}
+  loop: "{{ holdfast_removed_servers }}"
+  when: inventory_hostname == holdfast_source
+  register: holdfast_removal
+  changed_when: "'is removed' in holdfast_removal.stdout"
 
 # The join files contain the cluster's private keys, so write them only to /run, not to a disk.
 - name: Get the join files
@@ -32,15 +51,25 @@
     folder=$(mktemp -d -p /run)
     trap 'rm -r "$folder"' EXIT
     cd "$folder"
+    {% if not holdfast_policy.stat.exists %}
     arbiter bootstrap {{ ([holdfast_cluster] + groups.holdfast_servers) | map('quote') | join(' ') }} >&2
+    {% endif %}
     for server in {{ groups.holdfast_servers | map('quote') | join(' ') }}; do
+        [ -e "$server.join" ] || arbiter add "$server" >"$server.join"
         base64 -w 0 "$server.join"
         echo
     done
   when: inventory_hostname == holdfast_source
   register: holdfast_bootstrap
   changed_when: false
+  failed_when: false
   no_log: true
+
+- name: Say why there are no join files
+  ansible.builtin.assert:
+    that: hostvars[holdfast_source].holdfast_bootstrap.rc == 0
+    fail_msg: "{{ hostvars[holdfast_source].holdfast_bootstrap.stderr }}"
+    quiet: true
 
 # Retry after exit status 69, which means that another server was just starting.
 - name: Join the cluster
@@ -49,6 +78,7 @@
     stdin: >-
       {{ hostvars[holdfast_source].holdfast_bootstrap.stdout_lines[
          groups.holdfast_servers.index(inventory_hostname)] | b64decode }}
+  throttle: 1
   register: holdfast_join
   until: holdfast_join.rc != 69
   retries: 10
