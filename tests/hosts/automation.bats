@@ -3,21 +3,9 @@
 # Tests a setup without any manual login: the Ansible role of the examples sets up three
 # servers and a host, and another host enrolls itself with the example for cloud-init.
 load hosts
+load ansible
 
 declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11 [new]=192.0.2.12)
-
-export ANSIBLE_HOME=$BATS_FILE_TMPDIR/ansible XDG_CACHE_HOME=$BATS_FILE_TMPDIR/cache
-
-# Runs the playbook. Ansible itself runs outside the machines, and uses the ssh client of
-# web1 to reach their network.
-playbook() {
-    printf '#!/bin/sh\nexec nsenter -t %s -n -m -p nsenter -t %s -a ssh "$@"\n' \
-        "$(<"$D/hub.pid")" "$(<"$D/web1.pid")" | install /dev/stdin "$D/ssh"
-    ANSIBLE_SSH_EXECUTABLE=$D/ssh ANSIBLE_SSH_ARGS=-T ANSIBLE_PIPELINING=true \
-        ansible-playbook -e ansible_become=false -e ansible_python_interpreter=/usr/bin/python3 \
-        -i "$HF_SRC"/examples/ansible/{inventory,site}.yaml "$@" </dev/null 2>&1 | tee "$D/played"
-    return "${PIPESTATUS[0]}"
-}
 
 @test "the role passes ansible-lint" {
     cp -r "$HF_SRC/examples/ansible" "$D/role"

@@ -3,13 +3,19 @@
 
 # Creates tls.pem for the provider, and sets $provider to the address at which the test is
 # to start it.
+provider_setup() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=provider \
+        -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.pem 2>/dev/null
+    export no_proxy='*'
+    provider=https://127.0.0.1:$(free_port)
+}
+
+# Prepares a test in which all programs trust the provider.
 oidc_setup() {
     arbiter_setup
     cd "$D"
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=provider \
-        -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.pem 2>/dev/null
-    export SSL_CERT_FILE=$D/tls.pem no_proxy='*'
-    provider=https://127.0.0.1:$(free_port)
+    provider_setup
+    export SSL_CERT_FILE=$D/tls.pem
 }
 
 # issuer_start: start tests/oidc/issuer at $provider, with the key "one".
