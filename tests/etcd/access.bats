@@ -85,5 +85,5 @@ b_says() {
     arbiter_stop
     etcd_kill c 0
     start_b
-    within 30 b_says "$provider.* 200" v1/login --cert host.pem --key key.pem
+    within 30 b_says "$provider.* 200" login --cert host.pem --key key.pem
 }

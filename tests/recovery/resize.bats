@@ -47,7 +47,7 @@ kubernetes: {prod: {issuer: "https://127.0.0.1:2", audience: locks, namespaces: 
 END
     on s1 'mkdir -p /etc/holdfast/classes.d; cd /etc/holdfast/classes.d; echo "{}" >plain.yaml
         cat >pay.yaml; lockctl policy apply' <<'END'
-ttl: {min: 5500ms, default: 90s, max: 25h61s}
+ttl: {min: 5500ms, default: 90s, max: 11m61s}
 key: "pay/{command path}"
 once_per: day
 allow: ["cert:web*", group:deploy]
