@@ -370,6 +370,22 @@ void checker_advanced(const struct cluster *cluster, uint32_t epoch,
     }
 }
 
+void checker_class_removed(enum class_kind class)
+{
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        const struct run *run;
+
+        TAILQ_FOREACH(run, &lines[i].runs, entry)
+        {
+            if (lines[i].plan->class == class && is_job_running(run) &&
+                !run->is_unlocked && run->asked_at > lines[i].may_stop_until)
+                verdict_fail("removed",
+                             "%s is at work, but its class was removed",
+                             run->name);
+        }
+    }
+}
+
 void checker_job_not_started(struct run *run)
 {
     run->stage = RUN_FINISHING;

@@ -154,6 +154,8 @@ void checker_grant_sent(const char *path);
  */
 void checker_advanced(const struct cluster *cluster, uint32_t epoch,
                       bool has_waited);
+/* An apply has removed this class, so none of its jobs may have a lock. */
+void checker_class_removed(enum class_kind class);
 /* Report that the client of `run` is about to be killed. */
 void checker_killed(struct run *run);
 

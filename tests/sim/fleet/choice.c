@@ -6,6 +6,7 @@
 
 #include "tests/sim/fleet/aim.h"
 #include "tests/sim/fleet/plan.h"
+#include "tests/sim/fleet/server.h"
 
 static const struct {
     const char *prefix;    /* "NAME=" */

@@ -224,7 +224,7 @@ static void execute(struct call *call)
         call->status = etcd_data_execute(cluster->data, &header, &call->request,
                                          &call->answer);
     call->stage = CALL_EXECUTED;
-    if (etcd_data_revision(cluster->data) != revision) {
+    if (etcd_data_revision(cluster->data) != revision && !cluster->is_stray) {
         promises_check_commit(cluster->data);
         invariants_check_commit(cluster->data);
     }
@@ -638,6 +638,18 @@ void cluster_restore(struct cluster *cluster, const struct etcd_data *snapshot,
     etcd_data_set_alarm(cluster->data, cluster->full_percent == 100);
 }
 
+static void add_member(struct cluster *cluster, struct machine *machine)
+{
+    struct member *member = &cluster->members[cluster->member_count++];
+
+    member->catch_up.run = run_catch_up;
+    member->cluster = cluster;
+    member->machine = machine;
+    machine->listener = member;
+    machine->accept = accept_client;
+    TAILQ_INIT(&member->connections);
+}
+
 void cluster_start(struct cluster *cluster, const char *name,
                    size_t member_count)
 {
@@ -645,18 +657,9 @@ void cluster_start(struct cluster *cluster, const char *name,
     cluster->election.run = run_election;
     cluster->random = world_random("cluster", (uint64_t)name[0]);
     cluster->commit_time = between(&cluster->random, MS, 8 * MS);
-    cluster->member_count = member_count;
     TAILQ_INIT(&cluster->calls);
-    for (size_t i = 0; i < member_count; i++) {
-        struct member *member = &cluster->members[i];
-
-        member->catch_up.run = run_catch_up;
-        member->cluster = cluster;
-        member->machine = machine_new("etcd-%s%zu", name, i + 1);
-        member->machine->listener = member;
-        member->machine->accept = accept_client;
-        TAILQ_INIT(&member->connections);
-    }
+    for (size_t i = 0; i < member_count; i++)
+        add_member(cluster, machine_new("etcd-%s%zu", name, i + 1));
     name_cluster(cluster);
     begin_log(cluster, etcd_data_new());
     event_set(&cluster->election, world.now);
@@ -669,4 +672,30 @@ void cluster_end(struct cluster *cluster)
     while (!TAILQ_EMPTY(&cluster->calls))
         free_call(TAILQ_FIRST(&cluster->calls));
     etcd_data_free(cluster->data);
+}
+
+void member_secede(struct member *member, struct cluster *stray,
+                   struct etcd_data *data)
+{
+    member_stop(member);
+    *stray = (struct cluster){
+        .election.run = run_election,
+        .commit_time = member->cluster->commit_time,
+        .is_stray = true,
+        .random.state = hf_sim_random_next(&member->cluster->random),
+    };
+    TAILQ_INIT(&stray->calls);
+    add_member(stray, member->machine);
+    name_cluster(stray);
+    begin_log(stray, data);
+    event_set(&stray->election, world.now);
+}
+
+void member_rejoin(struct member *member, struct cluster *stray)
+{
+    cluster_end(stray);
+    event_set(&stray->election, NEVER);
+    event_set(&stray->members[0].catch_up, NEVER);
+    member->machine->listener = member;
+    member_start(member);
 }

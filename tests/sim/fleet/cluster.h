@@ -58,6 +58,8 @@ struct cluster {
     int full_percent;
     /* etcd's alarm CORRUPT is raised, so every write is refused. */
     bool is_corrupt;
+    /* The cluster comes from member_secede, so its data is not checked. */
+    bool is_stray;
     struct hf_sim_random random;
     /* The reads and writes that have not been answered yet. */
     TAILQ_HEAD(, call) calls;
@@ -80,6 +82,14 @@ void cluster_notice_change(struct cluster *cluster);
 void member_stop(struct member *member);
 /* Undo one member_stop. The member runs again when all of them are undone. */
 void member_start(struct member *member);
+/*
+ * Stop a member, and start `stray` at its address: a cluster of one member,
+ * with another cluster id. `stray` takes over `data`.
+ */
+void member_secede(struct member *member, struct cluster *stray,
+                   struct etcd_data *data);
+/* Undo member_secede, and free the data of `stray`. */
+void member_rejoin(struct member *member, struct cluster *stray);
 /*
  * Return whether this member can reach a leader that can reach a majority. Only
  * links whose delay is at most `delay_max` count.

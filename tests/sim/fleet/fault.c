@@ -14,6 +14,7 @@
 #include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/erratic.h"
+#include "tests/sim/fleet/mistake.h"
 #include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/paths.h"

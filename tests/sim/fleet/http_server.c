@@ -54,7 +54,8 @@ static void accept_client(struct socket *socket)
     *peer = (struct hf_peer){.kind = HF_PEER_UNIX, .address = ""};
     if (socket->remote != socket->machine) {
         peer->kind = HF_PEER_TLS;
-        peer->name = socket->remote->name;
+        if (!connection->server->ignores_certificates)
+            peer->name = socket->remote->name;
         peer->source = (unsigned int)socket->remote->index;
     }
     TAILQ_INSERT_TAIL(&connection->server->connections, connection, entry);

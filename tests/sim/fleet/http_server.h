@@ -17,6 +17,7 @@ struct http_server {
     struct machine *machine;
     struct task *task; /* This task is woken whenever a packet arrives. */
     bool is_draining;
+    bool ignores_certificates; /* Clients on other machines have no name. */
     TAILQ_HEAD(, http_connection) connections;
 };
 

@@ -77,6 +77,10 @@ static bool call(struct machine *machine, struct hf_http_client *client,
 static bool call_as_root(const struct server *server,
                          struct hf_request *request)
 {
+    /* An advance there would start a second store, which clients cannot tell
+     * from the first. */
+    if (server->settings == WRONG_PREFIX)
+        return false;
     return call(server->machine, http_client_local(server), request);
 }
 
@@ -605,6 +609,41 @@ void operator_apply(struct fault *fault)
             request.out.policy.version);
     paths_end_allowance(MAY_REFUSE);
     hf_request_clear(&request);
+}
+
+static bool apply_files(const struct server *server)
+{
+    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY};
+    bool is_done = call_as_root(server, &request);
+
+    hf_request_clear(&request);
+    return is_done;
+}
+
+void operator_omit_class(struct fault *fault)
+{
+    static const int64_t classes[] = {CLASS_FENCED, CLASS_OPEN, CLASS_ONCE};
+    enum class_kind class = (enum class_kind)PICK(&fault->random, classes);
+    struct server *server = fleet_any_server(&fault->random);
+
+    if (!wait_for_turn(&is_ending_holds))
+        return;
+    SAY("applies a policy without the class %s through %s",
+        fleet.classes[class].name, server->machine->name);
+    paths_begin_allowance(MAY_REFUSE);
+    server->missing_class = &fleet.classes[class];
+    if (apply_files(server)) {
+        /* Another apply may have brought the class back already. */
+        if (!plan_has(&fleet.plan, FAULT_APPLY))
+            checker_class_removed(class);
+        task_sleep(fault->duration);
+    }
+    server->missing_class = NULL;
+    SAY("puts the class %s back", fleet.classes[class].name);
+    while (!task_is_killed() && !apply_files(server))
+        task_sleep(4 * RETRY_AFTER);
+    paths_end_allowance(MAY_REFUSE);
+    is_ending_holds = false;
 }
 
 void operator_revoke(struct fault *fault)

@@ -26,6 +26,11 @@ bool operator_has_set_up(void);
  * to apply the new rules.
  */
 void operator_apply(struct fault *fault);
+/*
+ * Apply the policy on a server that lacks the file of one class. After the
+ * duration of the fault, put the file back and apply the policy again.
+ */
+void operator_omit_class(struct fault *fault);
 /* Revoke the certificate of a random host. */
 void operator_revoke(struct fault *fault);
 /*

@@ -60,7 +60,8 @@ static bool reaches_quorum(const struct server *server,
 
 bool paths_is_connected(const struct server *server)
 {
-    if (!server->is_serving || machine_is_paused(server->machine) ||
+    if (!server->is_serving || server->settings != RIGHT_SETTINGS ||
+        machine_is_paused(server->machine) ||
         server->disk.write_time > DELAY_MAX)
         return false;
     for (size_t i = 0; i < fleet.plan.cluster_count; i++) {

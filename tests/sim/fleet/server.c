@@ -117,15 +117,17 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
     };
     struct arbiter_member *members = world_alloc(sizeof(people));
     const struct hf_class *list[CLASS_KINDS];
+    size_t count = 0;
 
-    (void)platform;
     (void)error;
     memcpy(members, people, sizeof(people));
-    for (size_t i = 0; i < CLASS_KINDS; i++)
-        list[i] = &fleet.classes[i];
+    for (size_t i = 0; i < CLASS_KINDS; i++) {
+        if (&fleet.classes[i] != server_of(platform)->missing_class)
+            list[count++] = &fleet.classes[i];
+    }
     hf_assert(policy_document_fill(
-        to, &(struct hf_core_classes){.list = list, .count = CLASS_KINDS},
-        members, sizeof(people) / sizeof(*people)));
+        to, &(struct hf_core_classes){.list = list, .count = count}, members,
+        sizeof(people) / sizeof(*people)));
     return HF_ERR_OK;
 }
 
@@ -232,14 +234,18 @@ static void wait_for_store(struct server *server, struct hf_store *store)
 static enum hf_err add_shard(struct server *server, size_t index,
                              struct hf_store **etcd, struct hf_error *error)
 {
+    char host[64];
     const struct hf_etcd_options options = {
+        .prefix = server->settings == WRONG_PREFIX ? "/other/" : NULL,
         .compact_every = {fleet.plan.compact_every},
-        .host = server->machine->name};
+        .host = host};
     struct cluster *cluster = &fleet.clusters[index];
     char path[PATH_MAX];
     struct shard_setup setup = {.config = server->options.shards,
                                 .trail_path = path};
 
+    snprintf(host, sizeof(host), "%s.%d", server->machine->name,
+             server->replacements);
     if (hf_etcd_new(&server->machine->sys, &options,
                     dialer_new(server->machine, cluster, server->index),
                     disk_open(&server->disk, index), etcd, error))
@@ -318,6 +324,7 @@ static void serve(struct server *server, struct hf_store *const *stores)
     int64_t exit_at = NEVER;
 
     http_server_open(&server->http, server->machine);
+    server->http.ignores_certificates = server->settings == WRONG_IDENTITIES;
     server->is_serving = !task_is_killed();
     while (!task_is_killed() && world.now < exit_at &&
            !needs_operator(server, stores)) {

@@ -12,6 +12,12 @@
 #include "tests/sim/fleet/disk.h"
 #include "tests/sim/fleet/http_server.h"
 
+enum settings {
+    RIGHT_SETTINGS,
+    WRONG_PREFIX,
+    WRONG_IDENTITIES /* The arbiter answers all hosts with 401. */
+};
+
 struct server {
     struct arbiter_platform platform; /* Must be the first member. */
     struct machine *machine;
@@ -21,6 +27,12 @@ struct server {
      * The number of faults that currently keep the arbiter from being started.
      */
     int outages;
+    /* This may change only while the arbiter is not running. */
+    enum settings settings;
+    /* The entry of fleet.classes whose file this server lacks, or NULL. */
+    const struct hf_class *missing_class;
+    /* How often the machine was replaced. This is part of its host name. */
+    int replacements;
 
     /* The remaining members describe the arbiter's process. */
     struct task *task; /* NULL while the arbiter is not running. */
