@@ -7,7 +7,8 @@
  *
  * If a changed class derives the lock key of a job differently than before,
  * this module also checks that the class is not in use. Otherwise the same job
- * could run twice, under two keys.
+ * could run twice, under two keys. A class that is removed must not be in use
+ * either, so a new class never has locks and needs no check.
  */
 #include "arbiter/policy/announce.h"
 
@@ -36,10 +37,9 @@ struct announcement {
     const struct arbiter_context *context;
     const struct shard_list *shards;
     struct hf_stamp stamp;
-    /* The names of the classes that must have no locks, because the same job
-     * may get a different key under the new policy. */
-    char (*renamed)[HF_CLASS_NAME_SIZE];
-    size_t renamed_count;
+    const struct policy_document *old_policy;
+    const struct policy_document *new_policy;
+    bool needs_check; /* some class must have no locks */
     bool is_dry;
     bool has_stamped;
 
@@ -72,11 +72,11 @@ static void send_txn(struct announcement *announcement)
 static bool has_work(const struct announcement *announcement)
 {
     if (announcement->phase == CHECK_FIRST)
-        return announcement->renamed_count;
+        return announcement->needs_check;
     if (announcement->is_dry)
         return false;
     return announcement->phase == STAMP ? announcement->stamp.classes != 0
-                                        : announcement->renamed_count != 0;
+                                        : announcement->needs_check;
 }
 
 static void skip_idle_phases(struct announcement *announcement)
@@ -150,14 +150,34 @@ static void read_page(struct announcement *announcement)
     send_txn(announcement);
 }
 
-static bool is_renamed(const struct announcement *announcement,
-                       const char *class_name)
+/* Fail with BUSY if this hold or waiter stands in the way of the new policy. */
+static enum hf_err check_lock(const struct announcement *announcement,
+                              const struct hf_hold_info *info,
+                              struct hf_error *error)
 {
-    for (size_t i = 0; i < announcement->renamed_count; i++) {
-        if (strcmp(announcement->renamed[i], class_name) == 0)
-            return true;
-    }
-    return false;
+    const char *name = info->who.class_name;
+    const struct hf_class *before =
+        policy_document_class(announcement->old_policy, name);
+    const struct hf_class *after =
+        policy_document_class(announcement->new_policy, name);
+
+    if (before && !after)
+        return hf_error_set(error, HF_ERR_BUSY,
+                            "class %s would be removed while %s is in use; "
+                            "nothing was changed. "
+                            "If %s.yaml is missing on this server by mistake, "
+                            "put it back. Otherwise "
+                            "apply when lockctl ls shows none of this class",
+                            name, info->key, name);
+    if (after && policy_document_renames_keys(announcement->old_policy, after))
+        return hf_error_set(
+            error, HF_ERR_BUSY,
+            "class %s would name its keys differently (key, scope, slots), "
+            "so a job could run twice while %s is in use; "
+            "nothing was changed. Stop new jobs with lockctl freeze, and "
+            "apply when lockctl ls shows none of this class",
+            name, info->key);
+    return HF_ERR_OK;
 }
 
 static enum hf_err check_page(struct announcement *announcement,
@@ -168,16 +188,9 @@ static enum hf_err check_page(struct announcement *announcement,
     for (size_t i = 0; i < page->record_count; i++) {
         struct hf_hold_info info;
 
-        if (hf_record_info(&page->records[i], &info, error))
+        if (hf_record_info(&page->records[i], &info, error) ||
+            check_lock(announcement, &info, error))
             return error->code;
-        if (is_renamed(announcement, info.who.class_name))
-            return hf_error_set(
-                error, HF_ERR_BUSY,
-                "class %s would name its keys differently (key, scope, slots), "
-                "so a job could run twice while %s is in use; "
-                "nothing was changed. Stop new jobs with lockctl freeze, and "
-                "apply when lockctl ls shows none of this class",
-                info.who.class_name, info.key);
     }
     if (hf_range_goes_on(page, announcement->after,
                          sizeof(announcement->after)))
@@ -237,10 +250,8 @@ bool announcement_has_stamped(const struct announcement *announcement)
     return announcement->has_stamped;
 }
 
-/* Compare the two policies. Add every changed class to the stamp. Add the
- * classes that must have no locks to `renamed`: these are the new classes, and
- * the classes that form their keys differently than before. A removed class may
- * still have locks. Returns false if out of memory. */
+/* Compare the two policies. Add every changed class to the stamp. Returns false
+ * if out of memory. */
 static bool compare_classes(struct announcement *announcement,
                             const struct policy_document *before,
                             const struct policy_document *after)
@@ -253,17 +264,20 @@ static bool compare_classes(struct announcement *announcement,
             announcement->stamp.classes |= hf_stamp_bit(changes.items[i].name);
     }
     free(changes.items);
-    for (size_t i = 0; i < after->class_count; i++) {
-        const struct hf_class *class = &after->classes[i];
-
-        /* Check a new class too: an earlier class of the same name may have
-         * been removed while its locks were held. */
-        if (!policy_document_class(before, class->name) ||
-            policy_document_renames_keys(before, class))
-            memcpy(announcement->renamed[announcement->renamed_count++],
-                   class->name, sizeof(class->name));
-    }
     return is_complete;
+}
+
+bool announcement_needs_check(const struct policy_document *before,
+                              const struct policy_document *after)
+{
+    for (size_t i = 0; i < before->class_count; i++) {
+        const struct hf_class *class =
+            policy_document_class(after, before->classes[i].name);
+
+        if (!class || policy_document_renames_keys(before, class))
+            return true;
+    }
+    return false;
 }
 
 struct announcement *announcement_new(const struct arbiter_context *context,
@@ -281,10 +295,10 @@ struct announcement *announcement_new(const struct arbiter_context *context,
     announcement->is_dry = is_dry;
     announcement->stamp =
         (struct hf_stamp){.at_ms = after->at_ms, .before_ms = before->at_ms};
-    announcement->renamed =
-        calloc(after->class_count + 1, sizeof(*announcement->renamed));
-    if (!announcement->renamed ||
-        !compare_classes(announcement, before, after)) {
+    announcement->old_policy = before;
+    announcement->new_policy = after;
+    announcement->needs_check = announcement_needs_check(before, after);
+    if (!compare_classes(announcement, before, after)) {
         announcement_free(announcement);
         return NULL;
     }
@@ -299,6 +313,5 @@ void announcement_free(struct announcement *announcement)
         return;
     hf_store_request_clear(&announcement->txn.send.store);
     hf_value_clear(&announcement->value);
-    free(announcement->renamed);
     free(announcement);
 }

@@ -9,7 +9,7 @@
  *    classes.
  * 2. If a class will derive the lock key of a job differently, it checks that
  *    the class is not in use. The same job could otherwise run twice, under the
- *    old key and the new key.
+ *    old key and the new key. It makes the same check if a class is removed.
  *
  * Only policy.c uses this module. policy.c must have no store request of its
  * own in flight while an announcement runs.
@@ -21,6 +21,10 @@
 #include "arbiter/shard/shard.h"
 
 struct announcement;
+
+/* Does the change from `before` to `after` need the check of step 2? */
+bool announcement_needs_check(const struct policy_document *before,
+                              const struct policy_document *after);
 
 /* Create an announcement of the change from `before` to `after`. All arguments
  * must outlive it. With `is_dry` it only checks, and writes no stamp. Returns
@@ -37,8 +41,8 @@ void announcement_free(struct announcement *announcement);
 /*
  * Advance the announcement. Returns false while it waits for a store; call it
  * again when a store has answered. Returns true when it has finished. `error`
- * then has the code OK, BUSY (a class whose keys would get different names is
- * in use), or the error of a store.
+ * then has the code OK, BUSY (a class that would be removed, or whose keys
+ * would get different names, is in use), or the error of a store.
  */
 bool announcement_step(struct announcement *announcement,
                        struct hf_error *error);

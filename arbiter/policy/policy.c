@@ -52,8 +52,8 @@ struct policy {
     struct hf_request_queue to_submit;
     bool has_new_revocations;
     /* If the reloaded class files change how a class derives the lock key of a
-     * job, the reload is carried out by this internal POLICY_APPLY request; see
-     * policy_reload. */
+     * job, or remove a class, the reload is carried out by this internal
+     * POLICY_APPLY request; see policy_reload. */
     struct hf_request reload;
     bool wants_reload;
 
@@ -328,16 +328,6 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
     return HF_ERR_OK;
 }
 
-static bool renames_keys(const struct policy_document *before,
-                         const struct policy_document *after)
-{
-    for (size_t i = 0; i < after->class_count; i++) {
-        if (policy_document_renames_keys(before, &after->classes[i]))
-            return true;
-    }
-    return false;
-}
-
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
 {
     struct policy_document next = {0};
@@ -346,7 +336,8 @@ enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
 
     if (!err && out.count) {
         policy->wants_reload =
-            policy->current.version && renames_keys(&policy->current, &next);
+            policy->current.version &&
+            announcement_needs_check(&policy->current, &next);
         if (!policy->wants_reload)
             install_policy(policy, &next);
         policy->is_round_wanted = true;

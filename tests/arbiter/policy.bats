@@ -74,7 +74,24 @@ END
     gets 403 a /v1/revocations -d '{"identity":"cert:stranger"}'
 }
 
-@test "a job keeps its lock when its class is removed, and when its host becomes a reader" {
+@test "L42: a class in use is removed neither by an apply nor by a restart" {
+    local session
+    echo '{}' >classes/pay.yaml
+    arbiter_start
+    session=$(answers 201 POST /v1/locks/t/n/k '{"class":"pay","ttl_ms":600000}' |
+        sed 's/.*"session":"\([^"]*\)".*/\1/')
+    rm classes/pay.yaml
+    exits 75 'class pay would be removed while t/n/k is in use' lockctl policy apply
+    arbiter_stop
+    arbiter_start
+    within 30 logged 'kept the old classes: class pay would be removed'
+    lockrun --class=pay --key=t/n/other -- true
+    answers 204 DELETE "/v1/sessions/$session"
+    within 30 lockctl policy apply
+    exits 78 'unknown class' lockrun --class=pay --key=t/n/other -- true
+}
+
+@test "a job keeps its lock when its key is reserved for another class, and when its host becomes a reader" {
     local session
     foreign_ca
     certificate web1 web1
@@ -82,7 +99,6 @@ END
     serve
     session=$(gets 201 web1 /v1/locks/t/n/k -d '{"class":"short","ttl_ms":600000}' |
         sed 's/.*"session":"\([^"]*\)".*/\1/')
-    rm classes/short.yaml
     echo 'reserves: [t/*]' >classes/other.yaml
     echo 'readers: [cert:web1]' >arbiter.yaml
     lockctl policy apply
