@@ -88,6 +88,17 @@ refuses() {
     answers 503 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
 }
 
+@test "an arbiter does not start with another prefix, and so seals nothing" {
+    etcd_serve --etcd-state=state
+    first_epoch
+    lockrun --key=t/n/k -- true
+    arbiter_stop
+    exits 78 'has served the prefix /holdfast/' timeout 60 arbiter --listen="unix:$socket" \
+        --classes=classes --store="etcd:$etcd_urls" --etcd-state=state --etcd-prefix=/other/
+    etcd_serve --etcd-state=state
+    lockrun --key=t/n/k -- true
+}
+
 @test "an arbiter does not start with clusters of which it remembers none" {
     etcd_serve --etcd-state=state
     arbiter_stop

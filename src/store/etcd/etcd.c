@@ -505,7 +505,7 @@ static enum hf_err set_up(struct hf_etcd *etcd,
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                   "cannot get random bytes from the kernel");
     etcd->name = hf_etcd_key_hash(etcd, (struct hf_bytes){0}) >> 1 | 1;
-    if (size < 2 || size > 200 || prefix[size - 1] != '/')
+    if (size < 2 || size > HF_ETCD_PREFIX_MAX || prefix[size - 1] != '/')
         return hf_error_set(error, HF_ERR_USAGE,
                             "the prefix \"%s\" of the keys in etcd must end "
                             "with \"/\" and have 2 to 200 characters",

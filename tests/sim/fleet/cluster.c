@@ -632,6 +632,7 @@ static void begin_log(struct cluster *cluster, struct etcd_data *data)
 void cluster_restore(struct cluster *cluster, const struct etcd_data *snapshot,
                      int64_t bump, bool is_renamed)
 {
+    cluster->was_renamed |= is_renamed;
     if (is_renamed)
         name_cluster(cluster);
     begin_log(cluster, etcd_data_copy(snapshot, bump));

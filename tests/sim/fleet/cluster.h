@@ -60,6 +60,7 @@ struct cluster {
     bool is_corrupt;
     /* The cluster comes from member_secede, so its data is not checked. */
     bool is_stray;
+    bool was_renamed; /* A restore has changed the id of the cluster. */
     struct hf_sim_random random;
     /* The reads and writes that have not been answered yet. */
     TAILQ_HEAD(, call) calls;

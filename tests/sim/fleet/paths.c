@@ -48,14 +48,16 @@ static bool is_link_good(const struct machine *a, const struct machine *b)
 static bool reaches_quorum(const struct server *server,
                            const struct cluster *cluster)
 {
+    size_t reached = 0;
+
     for (size_t i = 0; i < cluster->member_count; i++) {
         const struct member *member = &cluster->members[i];
 
-        if (is_link_good(server->machine, member->machine) &&
-            member_has_quorum(member, DELAY_MAX))
-            return true;
+        reached += is_link_good(server->machine, member->machine) &&
+                   member_has_quorum(member, DELAY_MAX);
     }
-    return false;
+    /* An arbiter believes a new cluster id only if most members show it. */
+    return reached > (cluster->was_renamed ? cluster->member_count / 2 : 0);
 }
 
 bool paths_is_connected(const struct server *server)

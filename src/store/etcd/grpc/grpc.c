@@ -336,6 +336,21 @@ size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc)
     return grpc->is_side ? 1 : grpc->dialer->endpoints.count;
 }
 
+size_t hf_grpc_authority_count(const struct hf_grpc *grpc)
+{
+    const struct hf_endpoint_list *list = &grpc->dialer->endpoints;
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        size_t first = 0;
+
+        while (strcmp(list->at[first].authority, list->at[i].authority) != 0)
+            first++;
+        count += first == i;
+    }
+    return count;
+}
+
 struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint)
 {
     struct hf_grpc *other = new_handle(grpc->dialer);

@@ -45,6 +45,16 @@ int64_t hf_grpc_certificate_expires(const struct hf_grpc *grpc);
 struct hf_chain_expiry hf_grpc_member_expiry(const struct hf_grpc *grpc);
 /* Return the number of member addresses that the handle can use. */
 size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc);
+/* Like hf_grpc_endpoint_count, but count each HOST:PORT once, however many IP
+ * addresses it has. Not for a side handle. */
+size_t hf_grpc_authority_count(const struct hf_grpc *grpc);
+/*
+ * Never leave a slow member in favour of the member with these ids. It is still
+ * tried in its turn when a connection has failed. Only the last call counts.
+ */
+void hf_grpc_avoid(struct hf_grpc *grpc, uint64_t cluster, uint64_t member);
+/* Undo hf_grpc_avoid if that has named a member of this cluster. */
+void hf_grpc_stop_avoiding(struct hf_grpc *grpc, uint64_t cluster);
 /*
  * Create a side handle: a second handle that connects only to the address with
  * the index `endpoint`, with the same TLS settings and login token. The

@@ -36,23 +36,50 @@ enum { QUICKER_PERCENT = 60 };
 #define LAGGING_PROBE hf_span_ms(1000)
 #define LAGGING_LIMIT hf_span_ms(1000)
 
-/* Returns the Raft term in the answer to `call`, or 0 if the answer has none.
+/* Returns the header of the answer to `call`, or zeros if the answer has none.
  * Every answer of etcd begins with a short header, as protobuf field 1. */
-static uint64_t term_of(const struct hf_rpc *call)
+static Hf__Header header_of(const struct hf_rpc *call)
 {
     struct hf_rpc copy = *call; /* the caller takes the message later */
     const uint8_t *data;
     Hf__Header *header;
-    uint64_t term;
+    Hf__Header result = HF__HEADER__INIT;
     size_t size;
 
     if (!hf_rpc_take(&copy, &data, &size) || size < 2 || data[0] != 0x0a ||
         data[1] > size - 2)
-        return 0;
+        return result;
     header = hf__header__unpack(NULL, data[1], data + 2);
-    term = header ? header->raft_term : 0;
+    if (header) {
+        result.cluster_id = header->cluster_id;
+        result.member_id = header->member_id;
+        result.raft_term = header->raft_term;
+    }
     hf__header__free_unpacked(header, NULL);
-    return term;
+    return result;
+}
+
+void hf_grpc_avoid(struct hf_grpc *grpc, uint64_t cluster, uint64_t member)
+{
+    grpc->avoided_cluster = cluster;
+    grpc->avoided_member = member;
+}
+
+void hf_grpc_stop_avoiding(struct hf_grpc *grpc, uint64_t cluster)
+{
+    if (grpc->avoided_cluster == cluster)
+        grpc->avoided_cluster = 0;
+}
+
+/* A member that forms a cluster of its own needs no other member to answer a
+ * probe, so it would win every search. */
+static bool is_avoided(const struct hf_grpc *grpc, const struct hf_rpc *probe)
+{
+    Hf__Header header = header_of(probe);
+
+    return grpc->avoided_cluster &&
+           header.cluster_id == grpc->avoided_cluster &&
+           header.member_id == grpc->avoided_member;
 }
 
 /*
@@ -105,7 +132,7 @@ static void note_answer(struct hf_grpc *grpc, const struct hf_rpc *call,
     if (!shows_progress(call))
         return;
     grpc->progress = now;
-    term = term_of(call);
+    term = header_of(call).raft_term;
     if (term > grpc->term)
         grpc->term = term;
     if (!hf_grpc_has_new_leader(grpc, call))
@@ -159,7 +186,8 @@ static void run_search(struct hf_grpc *grpc, struct hf_time now)
 
         hf_grpc_step(side, now);
         if (hf_grpc_take_ready(side)) {
-            bool has_progress = shows_progress(&side->probe);
+            bool has_progress =
+                shows_progress(&side->probe) && !is_avoided(grpc, &side->probe);
 
             side->probe_delay = has_progress
                                     ? hf_time_since(now, side->probe.started)

@@ -75,6 +75,9 @@ struct hf_grpc {
     const char *probe_key;
     struct hf_time check_at;
     struct search search;
+    /* The ids from hf_grpc_avoid. The first is 0 if no member is avoided. */
+    uint64_t avoided_cluster;
+    uint64_t avoided_member;
 
     struct hf_rpc *calls; /* all calls, in the order in which they started */
     struct hf_rpc **calls_end;

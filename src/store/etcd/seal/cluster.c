@@ -356,15 +356,35 @@ void hf_etcd_found_corrupt(struct hf_etcd *etcd)
     hf_etcd_seal(etcd, "%s", why);
 }
 
+/* Note who has answered, and compare that with the cluster that we remember.
+ * If we remember none, seal.c compares it with the store record. */
+static enum hf_err identify_member(struct hf_etcd *etcd,
+                                   const Hf__Header *header,
+                                   struct hf_error *error)
+{
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+
+    etcd->round.cluster_id = header->cluster_id;
+    etcd->round.member_id = header->member_id;
+    if (!memory->cluster)
+        return HF_ERR_OK;
+    return hf_etcd_check_cluster_id(etcd, memory->cluster, memory->members,
+                                    error);
+}
+
 static void handle_status(struct hf_etcd *etcd,
                           const Hf__StatusResponse *answer)
 {
-    if (!answer) {
+    struct hf_error error;
+
+    if (!answer || !answer->header) {
         abort_round(etcd, "its status cannot be read");
     } else if (answer->is_learner) {
         abort_round(etcd, "it is a learner");
     } else if (!answer->leader) {
         abort_round(etcd, "it has no leader");
+    } else if (identify_member(etcd, answer->header, &error)) {
+        abort_round(etcd, error.text);
     } else if (is_corrupt(answer)) {
         hf_etcd_found_corrupt(etcd);
     } else if (etcd->round.step == HF_STEP_VERSION) {
@@ -485,6 +505,8 @@ static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
         break;
     }
     round->refusal.code = HF_ERR_OK;
+    round->other_ids.count = 0;
+    hf_grpc_stop_avoiding(etcd->grpc, etcd->cluster);
     round->passed_on = etcd->connection;
     round->term = round->first_term;
     if (!etcd->checks.failed[0] && !etcd->last_seen.memory.is_unused)

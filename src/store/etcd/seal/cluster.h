@@ -15,6 +15,7 @@
 #ifndef HF_STORE_ETCD_SEAL_CLUSTER_H
 #define HF_STORE_ETCD_SEAL_CLUSTER_H
 
+#include "store/etcd/seal/cluster_id.h"
 #include "store/etcd/seal/roster.h"
 #include "store/etcd/seal/seal.h"
 
@@ -56,11 +57,14 @@ struct hf_etcd_round {
     /* The connection on which the last successful round ran. */
     uint64_t passed_on;
     uint64_t term; /* the Raft term of that round */
+    struct hf_etcd_other_ids other_ids;
 
     /* The newest revision and our last put, as known when the round began. */
     uint64_t revision_seen;
     struct hf_etcd_commit commit;
     /* What the calls of this round have returned. */
+    uint64_t cluster_id;
+    uint64_t member_id;
     uint64_t revision; /* etcd's revision at the first read */
     uint64_t first_term;
     uint64_t changed; /* the revision of the store record, or 0 */

@@ -31,6 +31,7 @@ struct member {
     struct hf_rpc call;
     enum { CONNECTING, REVISION, KEYS, AGREES } step;
     uint64_t id;
+    bool is_of_other_cluster;
     struct hf_store_member result; /* set when this member is finished */
 };
 
@@ -101,6 +102,10 @@ static void finish_member(struct hf_etcd_comparison *comparison,
     if (!member->grpc)
         return;
     member->result = describe_member(member->grpc, member->id != 0);
+    if (member->is_of_other_cluster)
+        snprintf(member->result.why, sizeof(member->result.why),
+                 "etcd at %.100s belongs to another cluster",
+                 hf_grpc_member(member->grpc));
     if (hf_grpc_any(member->grpc))
         hf_grpc_cancel(member->grpc, &member->call);
     hf_grpc_close(member->grpc);
@@ -224,6 +229,26 @@ static void compare_page(struct hf_etcd *etcd, struct member *member,
     comparison->agreeing++;
 }
 
+static void handle_other_cluster(struct hf_etcd *etcd, struct member *member,
+                                 const Hf__Header *header)
+{
+    member->is_of_other_cluster = true;
+    snprintf(etcd->notice, sizeof(etcd->notice),
+             "etcd at %s belongs to another cluster than %s: correct the "
+             "addresses of the store",
+             hf_grpc_member(member->grpc), hf_grpc_member(etcd->grpc));
+    /* A new arbiter remembers no cluster, so the stray member may be the one
+     * that it has happened to connect to. */
+    if (etcd->last_seen.memory.is_unused &&
+        2 * etcd->member_count < hf_grpc_authority_count(etcd->grpc)) {
+        hf_grpc_avoid(etcd->grpc, etcd->cluster, etcd->round.member_id);
+        hf_grpc_leave(etcd->grpc, "it is a cluster of its own", etcd->now);
+        hf_etcd_require_round(etcd);
+    } else {
+        hf_grpc_avoid(etcd->grpc, header->cluster_id, header->member_id);
+    }
+}
+
 /*
  * Handle the end of a member's call. Returns true if another read was sent, and
  * false if this member is finished.
@@ -246,10 +271,7 @@ static bool handle_answer(struct hf_etcd *etcd, struct member *member,
     if (!answer || !answer->header)
         return false;
     if (answer->header->cluster_id != etcd->cluster)
-        snprintf(etcd->notice, sizeof(etcd->notice),
-                 "etcd at %s belongs to another cluster than %s: correct the "
-                 "addresses of the store",
-                 address, hf_grpc_member(etcd->grpc));
+        handle_other_cluster(etcd, member, answer->header);
     else if ((uint64_t)answer->header->revision < etcd->comparison->revision)
         hf_etcd_seal(etcd, "agreement: %.47s lacks changes that %.47s has",
                      address, hf_grpc_member(etcd->grpc));

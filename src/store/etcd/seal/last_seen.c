@@ -36,6 +36,9 @@ static const struct hf_field fields[] = {
     FIELD("store_id", identity.id, HEX),
     FIELD("epoch_min", identity.epoch_min, U32),
     HF_FIELD_AS("unused", struct hf_etcd_memory, is_unused, BOOL, OPTIONAL),
+    HF_FIELD(struct hf_etcd_memory, cluster, DECIMAL, OPTIONAL),
+    HF_FIELD(struct hf_etcd_memory, members, U32, OPTIONAL),
+    HF_FIELD(struct hf_etcd_memory, prefix, TEXT, OPTIONAL),
     FIELD("open_epoch", open_epoch, U32),
     FIELD("revision", revision, DECIMAL),
     FIELD("heartbeat", canary, DECIMAL),
@@ -129,6 +132,15 @@ static enum hf_err load_state_file(struct hf_etcd *etcd, struct hf_error *error)
             "the state file %s is damaged or too new; you can remove it if "
             "etcd has lost no data since this arbiter last ran",
             file->path);
+    } else if (memory->cluster && strcmp(memory->prefix, etcd->prefix) != 0) {
+        /* Another prefix would look like a loss of all data. We would remember
+         * that, and seal the real store once the setting has been corrected. */
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "this arbiter has served the prefix %s of etcd, and "
+                           "not %s. Correct "
+                           "--etcd-prefix; or, if the former store is no "
+                           "longer in use, remove %s",
+                           memory->prefix, etcd->prefix, file->path);
     } else {
         if (!memory->is_closed)
             memory->ttl_ms = MAX(memory->ttl_ms, memory->ttl_max_ms);
@@ -157,6 +169,8 @@ enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *host,
 
     if (load_state_file(etcd, error))
         return error->code;
+    snprintf(etcd->last_seen.memory.prefix,
+             sizeof(etcd->last_seen.memory.prefix), "%s", etcd->prefix);
     errnum = save_and_wait(etcd);
     etcd->last_seen.is_loaded = !errnum;
     if (!errnum)

@@ -18,6 +18,7 @@
 
 struct hf_etcd;
 
+enum { HF_ETCD_PREFIX_MAX = 200 };
 enum { HF_ETCD_FAILED_SIZE = sizeof(((struct hf_store_checks *)0)->failed) };
 
 /* A put that etcd has acknowledged. */
@@ -41,6 +42,12 @@ struct hf_etcd_memory {
     /* When this handle last saw the store, no epoch had been started in it, and
      * it had never been sealed. */
     bool is_unused;
+    /* The id of the etcd cluster that has the store, and the number of its
+     * members. The id is 0 while the store is unknown or unused. */
+    uint64_t cluster;
+    uint32_t members;
+    char
+        prefix[HF_ETCD_PREFIX_MAX + 1]; /* "" in the file of an older release */
     uint32_t open_epoch; /* the last epoch that was seen without a seal */
     uint64_t revision;   /* the newest revision that was seen */
     /* The revision at which we last wrote our canary key, a key that exists
@@ -80,7 +87,7 @@ struct hf_etcd_last_seen {
 /*
  * Read the state file, or create it. Does nothing if the handle has no state
  * file. `host` is the `host` of struct hf_etcd_options. Errors: CONFIG (the
- * file cannot be read or written), DAMAGED.
+ * file cannot be read or written, or is of another prefix), DAMAGED.
  */
 enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *host,
                                    struct hf_error *error);

@@ -424,6 +424,19 @@ static void remember_new_epoch(struct hf_etcd *etcd,
         (uint64_t)kv->mod_revision);
 }
 
+/* Remember where the store is. Returns whether that has changed. */
+static bool remember_cluster(struct hf_etcd_memory *memory,
+                             const struct record *record)
+{
+    uint64_t cluster = record->is_unused ? 0 : record->cluster;
+    bool has_changed =
+        memory->cluster != cluster || memory->members != record->member_count;
+
+    memory->cluster = cluster;
+    memory->members = (uint32_t)record->member_count;
+    return has_changed;
+}
+
 /*
  * Take the identity and the seal from a store record that has passed all
  * checks. The handle may use the store after this.
@@ -440,6 +453,7 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
 
     if (is_new)
         remember_new_epoch(etcd, record, kv);
+    is_new |= remember_cluster(memory, record);
     is_new |= memory->is_unused != record->is_unused;
     memory->is_unused = record->is_unused;
     if (!seal->failed[0]) {
@@ -533,7 +547,11 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
             return HF_ETCD_VERDICT_ERROR;
         }
         forget_unused_store(etcd, &record);
-        if (check_other_store(etcd, &record, error)) {
+        if (!memory->cluster &&
+            hf_etcd_check_cluster_id(etcd, record.cluster, record.member_count,
+                                     error)) {
+            verdict = HF_ETCD_VERDICT_ERROR;
+        } else if (check_other_store(etcd, &record, error)) {
             etcd->is_unusable = true;
             verdict = HF_ETCD_VERDICT_ERROR;
         } else {
