@@ -32,6 +32,7 @@ enum hf_failure hf_failure_of(enum hf_err code)
     case HF_ERR_NOT_HELD:
     /* An arbiter never returns the remaining codes. */
     case HF_ERR_OK:
+    case HF_ERR_UNVERIFIED:
     case HF_ERR_REJECTED:
     case HF_ERR_STALE:
     case HF_ERR_OTHER_SESSION:

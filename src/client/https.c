@@ -575,7 +575,7 @@ static bool https_send_and_wait(struct hf_http_client *self, size_t address,
         curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     hf_buf_clear(&call.answer);
     transfer_free(transfer);
-    return status && status < 500;
+    return status && status < 500 && status != 401;
 }
 
 /* ---- answers ------------------------------------------------------------- */
@@ -645,10 +645,19 @@ static void handle_failure(struct transfer *transfer, CURLcode result)
     if (transfer->arbiter_id && strstr(why, "application verification"))
         why =
             "the server does not have the SPIFFE ID in the setting arbiter_id";
+    /* Trouble with certificates is no outage, since other hosts may be getting
+     * locks. */
     if (result == CURLE_SSL_CERTPROBLEM || result == CURLE_SSL_CACERT_BADFILE)
-        call->stage = "reading the TLS certificates";
-    (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "%s failed: %s",
-                       call->stage, why);
+        (void)hf_error_set(&call->error, HF_ERR_UNVERIFIED,
+                           "reading the TLS certificates failed: %s", why);
+    else if (result == CURLE_PEER_FAILED_VERIFICATION)
+        (void)hf_error_set(
+            &call->error, HF_ERR_UNVERIFIED,
+            "%s failed: %s; if the CA has changed, enroll this host again",
+            call->stage, why);
+    else
+        (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "%s failed: %s",
+                           call->stage, why);
 }
 
 /* Let libcurl do its I/O, with all signals blocked. libcurl's resolver threads

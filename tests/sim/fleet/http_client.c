@@ -196,7 +196,7 @@ static bool tell_arbiter(struct hf_http_client *http, size_t address,
 
     http_client_ask(http, address, request, HF_HTTP_SEND_WAIT_MS * MS, &call);
     hf_buf_clear(&call.answer);
-    return call.status && call.status < 500;
+    return call.status && call.status < 500 && call.status != 401;
 }
 
 static void close_client(struct hf_http_client *http)
