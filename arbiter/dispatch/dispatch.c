@@ -79,6 +79,21 @@ static enum hf_err check_contact(const struct dispatcher *dispatcher,
     return error->code;
 }
 
+/*
+ * Return true, and set `error`, if a host asks an arbiter that has never had a
+ * store in use. Its settings may be wrong, so it must not tell the host that
+ * nobody holds a key, or that no job has failed. It may still show its epoch.
+ */
+static bool asks_unused_store(const struct dispatcher *dispatcher,
+                              const struct pending_request *pending,
+                              struct hf_error *error)
+{
+    return pending->exchange->peer->kind == HF_PEER_TLS &&
+           pending->box.request->kind != HF_REQUEST_EPOCH_SHOW &&
+           !probe_report(policy_home(dispatcher->policy)->probe)->epoch &&
+           policy_require(dispatcher->policy, error) == HF_ERR_SEALED;
+}
+
 /* Parse the request, authorize its sender, and choose its shard. Returns 0, or
  * the HTTP status with which to send `error`. */
 static int parse_and_route(struct dispatcher *dispatcher,
@@ -110,6 +125,8 @@ static int parse_and_route(struct dispatcher *dispatcher,
         return 503;
     if (status)
         return status;
+    if (asks_unused_store(dispatcher, pending, error))
+        return 503;
     pending->shard = route_request(dispatcher->shards, request, error);
     if (request->is_misdirected)
         return 421;

@@ -186,6 +186,18 @@ static struct hf_exchange *detach_exchange(struct pending_request *pending)
     return exchange;
 }
 
+/* Is this the refusal of a store that has no epoch? To an arbiter with a wrong
+ * prefix or wrong addresses of etcd, its store looks just like that. */
+static bool is_from_empty_store(const struct dispatcher *dispatcher,
+                                const struct pending_request *pending,
+                                const struct hf_error *error)
+{
+    const struct shard *shard =
+        pending->shard ? pending->shard : policy_home(dispatcher->policy);
+
+    return error->code == HF_ERR_SEALED && !probe_report(shard->probe)->epoch;
+}
+
 void pending_reply(struct dispatcher *dispatcher,
                    struct pending_request *pending, int status)
 {
@@ -197,6 +209,9 @@ void pending_reply(struct dispatcher *dispatcher,
      * has no use for the session. */
     if (pending->has_own_session && request->answer != HF_ANSWER_GRANTED)
         memset(&request->session, 0, sizeof(request->session));
+    if (request->answer == HF_ANSWER_FAILED)
+        request->is_foreign |=
+            is_from_empty_store(dispatcher, pending, &request->error);
     reply_answer(dispatcher->replier, detach_exchange(pending), status,
                  request);
     request->session = session;
@@ -206,7 +221,18 @@ void pending_refuse(struct dispatcher *dispatcher,
                     struct pending_request *pending, int status,
                     const struct hf_error *error)
 {
-    reply_error(dispatcher->replier, detach_exchange(pending), status, error);
+    struct hf_exchange *exchange = detach_exchange(pending);
+
+    if (is_from_empty_store(dispatcher, pending, error)) {
+        const struct hf_request failed = {.kind = pending->box.request->kind,
+                                          .answer = HF_ANSWER_FAILED,
+                                          .is_foreign = true,
+                                          .error = *error};
+
+        reply_answer(dispatcher->replier, exchange, status, &failed);
+    } else {
+        reply_error(dispatcher->replier, exchange, status, error);
+    }
 }
 
 void pending_refuse_unsettled(struct dispatcher *dispatcher,

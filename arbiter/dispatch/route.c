@@ -151,8 +151,8 @@ struct shard *route_request(struct shard_list *shards,
      * would stop its job, although an arbiter with the current map could renew
      * the session. */
     of_session = by_session(shards, request);
-    if (request->session.id[0] && !of_session &&
-        !can_check_all_sessions(shards, error))
+    request->is_foreign = request->session.id[0] && !of_session;
+    if (request->is_foreign && !can_check_all_sessions(shards, error))
         return NULL;
     if (shards->count == 1 || hf_request_row(request)->route == HF_ROUTE_ANY)
         return shards->at;

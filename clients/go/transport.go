@@ -64,6 +64,7 @@ type answer struct {
 	Detail    string    `json:"detail"`
 	Revoked   bool      `json:"revoked"`
 	Unsettled bool      `json:"unsettled"`
+	Foreign   bool      `json:"foreign"`
 }
 
 func isDone(a *answer) bool { return a.status == http.StatusNoContent }
@@ -113,15 +114,17 @@ type call struct {
 	failures  int
 	backoff   time.Duration // the last pause between two rounds, without its jitter
 	has401    bool
-	causes    []string // the last failure at each endpoint
-	code      string   // the error code of the last failure that an arbiter has reported
+	refusers  map[int]bool // the endpoints that have sent a refusal that needs a majority (L11)
+	causes    []string     // the last failure at each endpoint
+	code      string       // the error code of the last failure that an arbiter has reported
 }
 
 // call sends the request until an arbiter answers. It returns an answer that r.fits accepts, or
 // an error: the arbiter's refusal, ErrUnavailable, or the error of ctx.
 func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 	c := call{request: r, transport: t, began: time.Now(), next: int(t.current.Load()),
-		causes: make([]string, len(t.endpoints)), openAt: make([]int, len(t.endpoints))}
+		causes: make([]string, len(t.endpoints)), openAt: make([]int, len(t.endpoints)),
+		refusers: map[int]bool{}}
 	attemptCtx, cancel := context.WithTimeout(ctx, r.poll+timeLimit)
 	defer cancel()
 	defer func() { c.noteStray(c.open > 0) }()
@@ -215,8 +218,11 @@ func (c *call) start(ctx context.Context, results chan<- attempt) {
 // failure.
 func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 	endpoint, got, cause := c.transport.endpoints[result.index], result.answer, result.err
+	isUnconfirmed := cause == nil && c.lacksMajority(result)
 	switch {
 	case cause != nil:
+	case isUnconfirmed:
+		cause = errors.New(got.Detail)
 	case c.fits(got):
 		return true, nil
 	case got.Code == "" || got.status < http.StatusBadRequest:
@@ -236,13 +242,25 @@ func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 	}
 	c.failures++
 	c.causes[result.index] = fmt.Sprintf("%s: %v", endpoint.address, cause)
-	c.noteStray(!errors.Is(cause, syscall.ECONNREFUSED))
+	c.noteStray(!isUnconfirmed && !errors.Is(cause, syscall.ECONNREFUSED))
 	// Behind a load balancer, a new connection may reach another arbiter. But keep the
 	// connections to an overloaded arbiter, because handshakes would add to its load.
 	if got == nil || got.Code != "overloaded" {
 		endpoint.reconnect()
 	}
 	return false, nil
+}
+
+// lacksMajority counts a refusal that may come from a wrong setting of that one arbiter, and
+// reports whether too few arbiters have sent one (L11). It returns false for any other answer.
+func (c *call) lacksMajority(result attempt) bool {
+	got := result.answer
+	isRepeated401 := got.status == http.StatusUnauthorized && got.Code != "" && c.has401
+	if !got.Foreign && !isRepeated401 {
+		return false
+	}
+	c.refusers[result.index] = true
+	return 2*len(c.refusers) <= len(c.transport.endpoints)
 }
 
 // pauseAfter returns how long to wait after this failure before the next attempt. goesOn is

@@ -329,6 +329,26 @@ static const char *find_missing(const char *other, const char *metrics,
 }
 
 /*
+ * Reports each arbiter whose store has no epoch, although the arbiter at
+ * `ready` grants locks. Such an arbiter advises to initialize its store, which
+ * would put a second store into use.
+ */
+static void check_empty_stores(struct doctor *doctor, const char *ready)
+{
+    for (size_t i = 0; i < doctor->http->endpoints.count; i++) {
+        const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
+
+        if (call->status == 200 && call->answer.size &&
+            metric_value(call->answer.data, "sealed") == 1 &&
+            metric_value(call->answer.data, "epoch") == 0)
+            report_check(doctor, FAILURE, "store", doctor->http->addresses[i],
+                         "do not initialize or restore it, but correct that "
+                         "arbiter's addresses and prefix of etcd",
+                         "an empty store, unlike %s", ready);
+    }
+}
+
+/*
  * Checks that all arbiters serve the same store, by comparing each with the
  * first. Arbiters that are not ready are skipped: they grant nothing, and have
  * already been reported. An arbiter has one store per etcd cluster. While
@@ -362,6 +382,8 @@ static void check_stores(struct doctor *doctor)
             "%s %s", is_same ? "the same store as" : "another store than",
             first_address);
     }
+    if (first)
+        check_empty_stores(doctor, first_address);
 }
 
 /*

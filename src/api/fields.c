@@ -111,6 +111,7 @@ const struct hf_field hf_wire_problem_fields[] = {
     HF_FIELD_NAMES(struct hf_wire_problem, code, ALWAYS, error_names),
     HF_FIELD(struct hf_wire_problem, unsettled, BOOL, OPTIONAL),
     HF_FIELD(struct hf_wire_problem, revoked, BOOL, OPTIONAL),
+    HF_FIELD(struct hf_wire_problem, foreign, BOOL, OPTIONAL),
     HF_FIELD(struct hf_wire_problem, version, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };

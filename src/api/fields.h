@@ -38,6 +38,7 @@ struct hf_wire_problem {
     /* The arbiter's version; sent only with the code "usage". */
     char version[32];
     bool unsettled; /* see struct hf_request */
+    bool foreign;   /* is_foreign of struct hf_request */
 };
 
 extern const struct hf_field hf_wire_problem_fields[];

@@ -450,7 +450,8 @@ static void add_responses(struct hf_json *json, enum hf_request_kind kind)
     if (kind == HF_REQUEST_RELEASE)
         add_answer(json, kind, "412",
                    "There is no such hold. The answer "
-                   "also has the code not-held.");
+                   "also has the code not-held, and may have the member "
+                   "foreign of a Problem.");
     if (kind == HF_REQUEST_MAP_MOVE || kind == HF_REQUEST_EPOCH_ADVANCE)
         add_answer(json, kind, "412", "The record has changed meanwhile.");
     add_problems(json, kind);

@@ -1225,6 +1225,9 @@ struct hf_request {
     bool revoked;
     /* With FAILED: the key and the session are in different clusters. */
     bool is_misdirected;
+    /* With FAILED, LOST or NOT_HELD, in an arbiter: its store may not be the
+     * one that the client uses. See rule L11 in docs/protocol.md. */
+    bool is_foreign;
     /* The request is still unanswered, and half of the time until `needed_by`
      * has passed. `error` says what has gone wrong so far. */
     bool is_slow;

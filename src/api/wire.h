@@ -61,6 +61,8 @@ void hf_wire_read_answer(struct hf_request *request, int status,
  */
 bool hf_wire_read_problem(int status, const char *body, size_t size,
                           struct hf_error *error);
+/* Return whether the body of an error response has the member "foreign". */
+bool hf_wire_is_foreign(const char *body, size_t size);
 
 /* ---- for the arbiter ---------------------------------------------------- */
 

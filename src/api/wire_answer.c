@@ -47,6 +47,7 @@ static enum hf_err add_problem(const struct hf_error *error,
         .code = (int)error->code,
         .unsettled = request && request->unsettled,
         .revoked = request && request->revoked,
+        .foreign = request && request->is_foreign,
     };
 
     *status = (int)problem.status;
@@ -90,7 +91,7 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
         break;
     case HF_ANSWER_LOST:
         (void)hf_error_set(&lost, HF_ERR_LOST, "there is no such session");
-        return hf_wire_add_problem(&lost, status, body);
+        return add_problem(&lost, request, status, body);
     case HF_ANSWER_FAILED:
         return add_problem(&request->error, request, status, body);
     }
@@ -117,9 +118,10 @@ enum hf_err hf_wire_add_code(const struct hf_request *request, int status,
     hf_assert(body->size >= 2 && body->data[body->size - 1] == '}');
     body->size--;
     return hf_buf_printf(
-        body, "%s\"code\":\"%s\",\"detail\":\"%s\"}", body->size > 1 ? "," : "",
+        body, "%s\"code\":\"%s\",\"detail\":\"%s\"%s}",
+        body->size > 1 ? "," : "",
         hf_err_name(status == 409 ? HF_ERR_BUSY : HF_ERR_NOT_HELD),
-        detail_of(request));
+        detail_of(request), request->is_foreign ? ",\"foreign\":true" : "");
 }
 
 /* ---- reading ------------------------------------------------------------ */
@@ -176,6 +178,19 @@ bool hf_wire_read_problem(int status, const char *body, size_t size,
             "a client must not be newer than its arbiters)",
             problem.detail, problem.version, PACKAGE_VERSION);
     return problem.unsettled;
+}
+
+bool hf_wire_is_foreign(const char *body, size_t size)
+{
+    static const struct hf_field fields[] = {
+        HF_FIELD(struct hf_wire_problem, foreign, BOOL, OPTIONAL),
+        HF_FIELD_IGNORE_OTHERS,
+    };
+    struct hf_wire_problem problem = {.foreign = false};
+    struct hf_error ignored;
+
+    return size && !hf_field_decode(fields, body, size, &problem, &ignored) &&
+           problem.foreign;
 }
 
 /*

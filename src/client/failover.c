@@ -2,6 +2,8 @@
 /* Retries and hedges one request across the arbiters; see failover.h. */
 #include "client/failover.h"
 
+#include <string.h>
+
 #include "api/wire.h"
 
 /* How long to retry while an arbiter fetches a new signing key of the login
@@ -39,6 +41,7 @@ void hf_failover_clear(struct hf_failover *failover)
     failover->answer = NULL;
     failover->is_unsettled = failover->is_timed_out = false;
     failover->has_reauthenticated = false;
+    memset(failover->has_refused, 0, sizeof(failover->has_refused));
 }
 
 void hf_failover_begin(struct hf_failover *failover, struct hf_time now)
@@ -118,6 +121,38 @@ static enum outcome classify_call(const struct hf_http_client *http,
     return is_unsettled && call->status >= 500 ? PERHAPS_DONE : NOT_DONE;
 }
 
+/* Could this answer come from a wrong setting of that one arbiter? */
+static bool needs_majority(const struct hf_http_call *call)
+{
+    if (call->request == &probe || call->status < 400)
+        return false;
+    return call->status == 401 ||
+           hf_wire_is_foreign(call->answer.data, call->answer.size);
+}
+
+/* Count a refusal that needs a majority. If that is still lacking, return
+ * NOT_DONE and set call->error. */
+static enum outcome count_refusal(struct hf_failover *failover,
+                                  struct hf_http_call *call)
+{
+    const struct hf_http_client *http = failover->http;
+    size_t count = 0;
+
+    failover->has_refused[call->address] = true;
+    for (size_t i = 0; i < http->endpoints.count; i++)
+        count += failover->has_refused[i];
+    if (2 * count > http->endpoints.count)
+        return ANSWERED;
+    /* If the others never answer, the caller must not take its lock for lost.
+     */
+    if (call->status == 410 || call->status == 412)
+        (void)hf_error_set(
+            &call->error, HF_ERR_SUSPENDED,
+            "its store has not issued our session; run lockctl doctor");
+    (void)hf_error_wrap(&call->error, "%s", http->addresses[call->address]);
+    return NOT_DONE;
+}
+
 static bool is_refusal(const struct hf_error *error)
 {
     return error->code && error->code != HF_ERR_UNAVAILABLE;
@@ -144,6 +179,8 @@ static bool handle_finished_call(struct hf_failover *failover, size_t slot,
             return false;
     }
     outcome = classify_call(failover->http, call);
+    if (outcome == ANSWERED && needs_majority(call))
+        outcome = count_refusal(failover, call);
     /* After an error, use a new connection next time, since DNS or a load
      * balancer may then lead to another arbiter. The exception is an overloaded
      * arbiter, for which new TLS handshakes would add load. */
@@ -233,15 +270,24 @@ static struct hf_error cause_at(const struct hf_failover *failover,
 enum hf_err hf_failover_error(const struct hf_failover *failover,
                               struct hf_error *error)
 {
+    enum hf_err unconfirmed = HF_ERR_UNAVAILABLE;
+
     *error = (struct hf_error){.code = HF_ERR_UNAVAILABLE};
     for (size_t i = 0; i < failover->http->endpoints.count; i++) {
         struct hf_error cause = cause_at(failover, i);
 
+        if (failover->has_refused[i] && is_refusal(&cause)) {
+            unconfirmed = cause.code;
+            cause.code = HF_ERR_UNAVAILABLE;
+        }
         if (cause.code)
             (void)hf_error_set(
                 error, is_refusal(error) ? error->code : cause.code, "%s%s%s",
                 error->text, error->text[0] ? "; " : "", cause.text);
     }
+    if (!is_refusal(error))
+        error->code = unconfirmed;
+
     if (failover->http->follows_arbiters && !failover->http->has_had_answer &&
         !is_refusal(error))
         (void)hf_error_set(error, error->code, "%.600s; " HF_REPLACED_ADVICE,

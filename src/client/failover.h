@@ -5,7 +5,9 @@
  * it. An attempt has failed, and may be retried, in three cases: it gets no
  * answer, it gets an error that a proxy has generated, or it gets a status
  * above 500. The exception is the 503 of a sealed store (one that may have lost
- * data), which is a final answer. See docs/internals/failover.md.
+ * data), which is a final answer. A 401, and a refusal that is marked as
+ * foreign, are failures until a majority of the addresses has sent one. See
+ * docs/internals/failover.md.
  */
 #ifndef HF_CLIENT_FAILOVER_H
 #define HF_CLIENT_FAILOVER_H
@@ -48,6 +50,8 @@ struct hf_failover {
     bool is_probing;
     /* The request has been repeated after a 401, which is done only once. */
     bool has_reauthenticated;
+    /* The addresses that have sent a 401, or a refusal marked as foreign. */
+    bool has_refused[HF_ADDRESSES_MAX];
     struct hf_retry retry;
     struct hf_http_call calls[HF_RETRY_SLOTS];
     /* The last error of each address. A connection error does not replace an
@@ -68,7 +72,7 @@ bool hf_failover_step(struct hf_failover *failover, struct hf_time now);
  * is UNAVAILABLE if all those addresses were merely unavailable. If an attempt
  * has failed with another code, such as OVERLOADED when an arbiter or a proxy
  * refuses the request, the result is the first such code in the order of the
- * addresses.
+ * addresses. A refusal that has not found its majority comes last.
  */
 enum hf_err hf_failover_error(const struct hf_failover *failover,
                               struct hf_error *error);

@@ -680,6 +680,59 @@ def the_last_release_closes_the_session(scene):
     until("it is gone", lambda: ask(ARBITERS[0], "PUT", f"/v1/sessions/{session}", members)[0] == 410)
 
 
+def problem(status, code, **members):
+    return status, {"title": code, "status": status, "code": code, "detail": "test"} | members
+
+
+def refuse_at_next_arbiter(scene, refusal):
+    """From now on, whichever arbiter is asked next refuses everything. The other one works."""
+
+    def rule(exchange):
+        asked.append(exchange.index)
+        return refusal if exchange.index == asked[0] else exchange.forward()
+
+    asked = []
+    scene.proxy.rule = rule
+
+
+@case("L11")
+def one_odd_arbiter_refuses_no_key(scene):
+    client = scene.client(ttl=60)
+    for refusal in problem(503, "sealed", foreign=True), problem(401, "denied"):
+        refuse_at_next_arbiter(scene, refusal)
+        client.hold(f"{scene.key}/{refusal[0]}")
+
+
+@case("L11")
+def one_odd_arbiter_ends_no_session(scene):
+    client = scene.client(ttl=12)
+    client.hold(scene.key)
+    refuse_at_next_arbiter(scene, problem(410, "lost", foreign=True))
+    until("a renewal is refused", lambda: scene.proxy.answered("renew", 410))
+    scene.await_renewals(1)
+    assert client.holds(scene.key)
+
+
+@case("L11")
+def a_release_fails_only_if_most_arbiters_do_not_know_its_session(scene):
+    refusal = 412, {"code": "not-held", "detail": "test", "foreign": True}
+    client = scene.client(ttl=120)
+    client.hold(scene.key)
+    client.hold(scene.other_key)
+    refuse_at_next_arbiter(scene, refusal)
+    assert client.release(scene.key) == "ok"
+    assert scene.take(scene.key)
+    scene.proxy.rule = lambda _: refusal
+    assert client.release(scene.other_key) == "lost"
+
+
+@case("L11")
+def a_real_seal_needs_no_majority(scene):
+    client = scene.client()
+    refuse_at_next_arbiter(scene, problem(503, "sealed"))
+    assert client.acquire(scene.key) == "unavailable"
+
+
 @case()
 def refusals_have_their_kinds(scene):
     assert scene.client(lock_class="missing").acquire(scene.key) == "config"

@@ -47,13 +47,13 @@ fleet_start() {
     for name; do within 30 is_ready "$name"; done
 }
 
-# serve NAME: start that arbiter, or start it again.
+# serve NAME [OPTION...]: start that arbiter, or start it again.
 serve() {
     mkdir -p "$1.state"
     arbiter --store="etcd:${link_url_of[$1]}" --classes="$D/classes" \
         --etcd-state="$D/$1.state" --listen="unix:$D/$1,https:127.0.0.1:${port_of[$1]}" \
         --tls-certificate=server.pem --tls-key=server.key --tls-client-ca=ca.pem \
-        2>>"$1.log" 3>&- &
+        "${@:2}" 2>>"$1.log" 3>&- &
     arbiter_of[$1]=$!
     pids+=($!)
     within 30 at "$1" answers 200 GET /healthz &>/dev/null

@@ -21,10 +21,11 @@
  * healthy path. stopped: a job loses its lock, although its host has a healthy
  * path. renewed: a renewal succeeds after a later epoch has begun. advanced: an
  * epoch advance without --now finishes while a job of an earlier epoch is
- * running. refused: a client gets an error, although its host has a healthy
- * path. busy: a key is reported as taken, although nobody can be holding it.
- *   wait: a client keeps waiting, although nobody can be holding the key.
- *   fence: a fenced counter loses an increment, or refuses the newest holder.
+ * running. removed: an apply removes the class of a running job. refused: a
+ * client gets an error, although its host has a healthy path. busy: a key is
+ * reported as taken, although nobody can be holding it. wait: a client keeps
+ * waiting, although nobody can be holding the key. fence: a fenced counter
+ * loses an increment, or refuses the newest holder.
  *
  * auditor.h lists the checks of the recorded history, and promise.h and
  * invariant.h those of the data in etcd.

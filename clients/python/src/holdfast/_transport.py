@@ -76,6 +76,8 @@ class _Call:
         self._failures = 0
         self._backoff = _BACKOFF_FIRST
         self._has_401 = False
+        # The endpoints that have sent a refusal that needs a majority (L11).
+        self._refusers: set[int] = set()
         self._causes: dict[str, str] = {}  # for each address, its last failure
         self._code = ""
 
@@ -139,6 +141,10 @@ class _Call:
             self._fail(endpoint, str(error) or type(error).__name__)
             return None
         code, detail = str(answer.members.get("code", "")), str(answer.members.get("detail"))
+        if code and self._lacks_majority(index, answer):
+            endpoint.reconnect()
+            self._fail(endpoint, detail)
+            return None
         if self._request.fits(answer):
             self._transport.current, self._transport.last_failure = index, ""
             return answer
@@ -162,6 +168,17 @@ class _Call:
             endpoint.reconnect()
         self._fail(endpoint, detail, answer.retry_after)
         return None
+
+    def _lacks_majority(self, index: int, answer: Answer) -> bool:
+        """Counts a refusal that may come from a wrong setting of that one arbiter (L11).
+
+        Returns whether too few arbiters have sent one, and False for any other answer.
+        """
+        is_repeated_401 = answer.status == 401 and self._has_401
+        if not answer.members.get("foreign") and not is_repeated_401:
+            return False
+        self._refusers.add(index)
+        return 2 * len(self._refusers) <= len(self._transport.endpoints)
 
     def _fail(self, endpoint: Endpoint, cause: str, retry_after: float = 0) -> None:
         self._causes[endpoint.address] = cause

@@ -1,0 +1,120 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests that one misconfigured server costs no job its lock while the other servers are
+# well, and that `lockctl doctor` names that server.
+load ../arbiter/arbiter
+load ../arbiter/hosts
+load etcd
+load fleet
+
+setup() { fleet_setup; }
+teardown() { fleet_teardown; }
+
+doctor_says() { { on web1 lockctl doctor || :; } | grep -- "$1"; }
+
+# reinstall NAME [OPTION...]: start that arbiter again, without its state files.
+reinstall() {
+    stop "$1"
+    rm -r "$1.state"
+    serve "$@"
+}
+
+# Starts the arbiters a and b, and a job that has its lock from a. The job's first renewal
+# is minutes away, so its next request is the release.
+begin() {
+    fleet_start a b
+    enroll web1 a b
+    holds web1 --key=t/n/service --ttl=10m "$@"
+    job=$!
+}
+
+job_ends_well() {
+    touch end
+    wait $job
+    at b lockrun --key=t/n/service -- true
+}
+
+@test "L40: hosts pass over an arbiter with a wrong prefix" {
+    begin
+    reinstall a --etcd-prefix=/other/
+    within 30 doctor_says "^failure  store .*:${port_of[a]}: an empty store"
+    on web1 lockrun --key=t/n/new -- true
+    on web1 lockctl ls | grep t/n/service
+    job_ends_well
+}
+
+@test "L40: an arbiter with another store in use ends no session" {
+    local session
+    begin
+    session=$(at b answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}' |
+        sed 's/.*"session":"\([^"]*\)".*/\1/')
+    reinstall a --store="sqlite:$D/a.state/lock.db"
+    within 30 doctor_says '^failure  store .*another store than'
+    at a answers 410 PUT "/v1/sessions/$session" | grep -F '"foreign":true'
+    job_ends_well
+
+    at b answers 204 DELETE "/v1/sessions/$session"
+    within 30 at b answers 410 PUT "/v1/sessions/$session" >answer
+    lacks answer foreign
+}
+
+@test "L41: a member that comes back as a cluster of its own seals nothing" {
+    local data peer first
+    etcd_cluster c 3 --unsafe-no-fsync
+    first=${etcd_urls%%,*}
+    peer=$(sed -n 's/^--listen-peer-urls=//p' c/m0.options)
+    link_url_of[a]=$etcd_urls
+    port_of[a]=$(free_port)
+    serve a
+    within 60 at a first_epoch
+    enroll web1 a
+    within 60 at a lockrun --key=t/n/before -- true
+    "$etcdctl" --command-timeout=60s --endpoints="$first" snapshot save snapshot
+    echo "--initial-cluster=m0=$peer" >>c/m0.options
+
+    for data in none snapshot; do
+        stop a
+        etcd_kill c 0
+        rm -r c/m0
+        [ $data = none ] || "$etcdutl" snapshot restore snapshot --data-dir=c/m0
+        etcd_member c 0
+        within 60 etcd_answers
+        # An arbiter begins at its first address, which is that of the stray member.
+        serve a
+        within 60 at a lockrun --key=t/$data/restarted -- true
+        within 60 doctor_says "^failure  members .*${first#*//} belongs to another cluster"
+        reinstall a
+        within 60 at a lockrun --key=t/$data/reinstalled -- true
+    done
+    lacks a.log sealing
+}
+
+@test "L42: an apply on a server that lacks a class in use is refused" {
+    echo '{}' >classes/pay.yaml
+    begin --class=pay
+    mv classes/pay.yaml .
+    exits 75 'class pay would be removed' at b lockctl policy apply --dry-run
+    exits 75 'class pay would be removed' at b lockctl policy apply
+    on web1 lockrun --class=pay --key=t/n/other -- true
+    job_ends_well
+    at b lockctl policy apply
+    mv pay.yaml classes
+    at a lockctl policy apply
+    on web1 lockrun --class=pay --key=t/n/other -- true
+}
+
+@test "L43: a server that cannot be verified is passed over, and opens no class" {
+    echo 'quorum_loss: open' >classes/open.yaml
+    fleet_start a b
+    enroll web1 a b
+    certificate other -addext subjectAltName=IP:127.0.0.1
+    reinstall a --tls-certificate=other.pem --tls-key=other.key
+    on web1 lockrun --class=open --key=t/n/k -- printenv LOCK_TOKEN
+    doctor_says "^failure  arbiter .*:${port_of[a]}: .*certificate"
+    stop b
+    exits 69 'enroll this host again' on web1 lockrun --class=open --key=t/n/k -- touch ran
+    [ ! -e ran ]
+    stop a
+    on web1 lockrun --class=open --key=t/n/k -- touch ran
+    [ -e ran ]
+}
