@@ -19,26 +19,34 @@ struct real_file {
     bool has_writer;
     pthread_t writer;
     struct hf_buf content;
+    bool appends;
     int errnum;
 };
 
 enum { SUFFIX_SIZE = sizeof(".lock") };
 
-static int replace(const char *path, const struct hf_buf *content)
+static int write_and_sync(const char *path, int flags,
+                          const struct hf_buf *content)
 {
-    char draft[PATH_MAX + SUFFIX_SIZE];
+    int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | flags, 0600);
     int errnum;
-    int fd;
 
-    snprintf(draft, sizeof(draft), "%s.new", path);
-    fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
-              0600);
     if (fd < 0)
         return errno;
     errnum = hf_write_all(fd, content->data, content->size);
     if (!errnum && fsync(fd) != 0)
         errnum = errno;
     (void)close(fd);
+    return errnum;
+}
+
+static int replace(const char *path, const struct hf_buf *content)
+{
+    char draft[PATH_MAX + SUFFIX_SIZE];
+    int errnum;
+
+    snprintf(draft, sizeof(draft), "%s.new", path);
+    errnum = write_and_sync(draft, O_CREAT | O_TRUNC, content);
     if (!errnum && rename(draft, path) != 0)
         errnum = errno;
     return errnum ? errnum : hf_sync_parent(AT_FDCWD, path);
@@ -48,7 +56,10 @@ static void *run_writer(void *argument)
 {
     struct real_file *real = argument;
 
-    real->errnum = replace(real->path, &real->content);
+    if (real->appends)
+        real->errnum = write_and_sync(real->path, O_APPEND, &real->content);
+    else
+        real->errnum = replace(real->path, &real->content);
     return NULL;
 }
 
@@ -57,12 +68,13 @@ static int real_read(struct hf_durable_file *file, struct hf_buf *to)
     return hf_file_read(AT_FDCWD, file->path, to);
 }
 
-static void real_start_write(struct hf_durable_file *file,
-                             const struct hf_buf *content)
+static void start_writer(struct hf_durable_file *file,
+                         const struct hf_buf *content, bool appends)
 {
     struct real_file *real = (struct real_file *)file;
 
     hf_assert(!real->has_writer);
+    real->appends = appends;
     hf_buf_clear(&real->content);
     hf_buf_init(&real->content, content->size + 1);
     if (content->failed ||
@@ -75,6 +87,18 @@ static void real_start_write(struct hf_durable_file *file,
         /* No thread could be started, so write here, even though that
          * blocks. */
         (void)run_writer(real);
+}
+
+static void real_start_write(struct hf_durable_file *file,
+                             const struct hf_buf *content)
+{
+    start_writer(file, content, false);
+}
+
+static void real_start_append(struct hf_durable_file *file,
+                              const struct hf_buf *content)
+{
+    start_writer(file, content, true);
 }
 
 static int real_finish_write(struct hf_durable_file *file, bool blocks)
@@ -103,6 +127,7 @@ static void real_close(struct hf_durable_file *file)
 static const struct hf_durable_file_ops real_ops = {
     .read = real_read,
     .start_write = real_start_write,
+    .start_append = real_start_append,
     .finish_write = real_finish_write,
     .close = real_close,
 };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A small file that a daemon replaces as a whole, so that the file survives a
- * crash or a power failure. The write runs in the background, because a slow
- * disk must not delay the caller's event loop.
+ * A file that a daemon replaces as a whole or appends to, so that the file
+ * survives a crash or a power failure. The write runs in the background,
+ * because a slow disk must not delay the caller's event loop.
  *
  * The functions are in a table, so that the simulator can supply a file that
  * lives in memory. Call all functions of a file from the same thread. A result
@@ -25,6 +25,10 @@ struct hf_durable_file_ops {
      * must have finished. Errors are reported by `finish_write`. */
     void (*start_write)(struct hf_durable_file *file,
                         const struct hf_buf *content);
+    /* Like `start_write`, but append to the file, which must exist. After an
+     * error or a crash, the file may end with a part of `content`. */
+    void (*start_append)(struct hf_durable_file *file,
+                         const struct hf_buf *content);
     /* Return the result of the last write that was started. If that write is
      * still running, wait for it if `blocks` is set, and otherwise return
      * EINPROGRESS. */

@@ -50,6 +50,19 @@ static void file_start_write(struct hf_durable_file *base,
     file->written_at = world.now + draw_write_time(file->disk);
 }
 
+static void file_start_append(struct hf_durable_file *base,
+                              const struct hf_buf *content)
+{
+    struct sim_file *file = (struct sim_file *)base;
+    struct hf_buf whole = HF_BUF_INIT(FILE_SIZE_MAX);
+
+    file->errnum = file_read(base, &whole);
+    hf_assert(!hf_buf_add(&whole, content->data, content->size));
+    if (!file->errnum)
+        file_start_write(base, &whole);
+    hf_buf_clear(&whole);
+}
+
 static int file_finish_write(struct hf_durable_file *base, bool blocks)
 {
     struct sim_file *file = (struct sim_file *)base;
@@ -80,6 +93,7 @@ struct hf_durable_file *disk_open(struct disk *disk, size_t index)
     static const struct hf_durable_file_ops ops = {
         .read = file_read,
         .start_write = file_start_write,
+        .start_append = file_start_append,
         .finish_write = file_finish_write,
         .close = file_close,
     };
