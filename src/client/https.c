@@ -623,7 +623,25 @@ static void learn_from_answer(struct https_client *client,
     client->unanswered = 0;
 }
 
-static void handle_failure(struct transfer *transfer, CURLcode result)
+/* Has the server dropped a new connection on which we presented an expired
+ * certificate? Its alert is lost if the connection is reset while we are still
+ * sending, and the refusal then looks like a failure of the network. */
+static bool is_dropped_as_expired(const struct https_client *client,
+                                  const struct transfer *transfer,
+                                  CURLcode result)
+{
+    long connects = 0;
+
+    if (result != CURLE_SEND_ERROR && result != CURLE_RECV_ERROR &&
+        result != CURLE_GOT_NOTHING && result != CURLE_HTTP2)
+        return false;
+    curl_easy_getinfo(transfer->easy, CURLINFO_NUM_CONNECTS, &connects);
+    return connects && client->config.certificate &&
+           hf_has_expired(client->config.certificate);
+}
+
+static void handle_failure(const struct https_client *client,
+                           struct transfer *transfer, CURLcode result)
 {
     struct hf_http_call *call = transfer->call;
     const char *why = hf_curl_why(result, transfer->why);
@@ -640,6 +658,12 @@ static void handle_failure(struct transfer *transfer, CURLcode result)
             "the arbiter refuses the TLS certificate of this host (%s); "
             "enroll the host again",
             why);
+        return;
+    }
+    if (is_dropped_as_expired(client, transfer, result)) {
+        (void)hf_error_set(&call->error, HF_ERR_DENIED,
+                           "the TLS certificate of this host has expired; "
+                           "enroll the host again");
         return;
     }
     if (transfer->arbiter_id && strstr(why, "application verification"))
@@ -702,7 +726,7 @@ static void https_run(struct hf_http_client *self, struct hf_time now)
         if (message->data.result == CURLE_OK)
             handle_answer(transfer);
         else
-            handle_failure(transfer, message->data.result);
+            handle_failure(client, transfer, message->data.result);
         if (self->follows_arbiters && transfer->call->status)
             learn_from_answer(client, transfer);
         https_cancel(self, transfer->call);

@@ -35,6 +35,19 @@ bool hf_is_key_of(const char *certificate_pem, const char *key_pem)
     return is_pair;
 }
 
+bool hf_has_expired(const char *pem)
+{
+    BIO *bio = BIO_new_mem_buf(pem, -1);
+    X509 *certificate = bio ? PEM_read_bio_X509(bio, NULL, NULL, NULL) : NULL;
+    bool has_expired = certificate && X509_cmp_current_time(
+                                          X509_get0_notAfter(certificate)) < 0;
+
+    X509_free(certificate);
+    BIO_free(bio);
+    ERR_clear_error();
+    return has_expired;
+}
+
 bool hf_can_check_spiffe_id(void)
 {
     const char *library = curl_version_info(CURLVERSION_NOW)->ssl_version;

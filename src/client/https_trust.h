@@ -13,6 +13,10 @@
  * `certificate`. Both arguments are PEM text. */
 bool hf_is_key_of(const char *certificate, const char *key);
 
+/* Return whether the first certificate in the PEM text has expired by this
+ * host's clock. Returns false if there is no certificate. */
+bool hf_has_expired(const char *certificate);
+
 /* Return whether libcurl uses the same major version of OpenSSL as this
  * program. hf_require_spiffe_id works only if it does. */
 bool hf_can_check_spiffe_id(void);
