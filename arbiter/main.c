@@ -25,7 +25,6 @@
 #include "arbiter/setup/join.h"
 #include "arbiter/setup/resize.h"
 #include "arbiter/setup/revoke.h"
-#include "base/words.h"
 #include "service/classes.h"
 
 static int fail(const struct hf_error *error)
@@ -135,16 +134,14 @@ static int run_command(struct arbiter_options *options,
                        const struct hf_opts *opts)
 {
     const char *command = opts->operand_count ? opts->operands[0] : "";
-    bool sets_up =
-        hf_word_index("bootstrap join add remove", " ", command) >= 0;
-    bool takes_dry_run = sets_up || !strcmp(command, "revoke");
+    bool takes_dry_run = opts->operand_count > 0;
     struct hf_error error;
     enum hf_err err;
 
     if ((takes_dry_run && options->is_check) ||
         (!takes_dry_run && options->is_dry_run)) {
         (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "--dry-run is for bootstrap, join and revoke, and "
+                           "--dry-run is for the commands, and "
                            "--check for the settings");
         return fail(&error);
     }

@@ -194,8 +194,7 @@ static struct account *account_of(struct admission *admission,
 {
     struct account *account;
     struct hf_error error;
-    int status = identity_authenticate(admission->context,
-                                       policy_current(admission->policy),
+    int status = identity_authenticate(admission->context, admission->policy,
                                        exchange, name, &error);
     uint64_t id;
 

@@ -53,6 +53,7 @@ static enum hf_err sign(struct arbiter_platform *platform,
 
 const struct arbiter_ca_ops daemon_ca_ops = {
     .hash = hf_tls_sha256,
+    .is_public_key = hf_tls_is_public_key,
     .print_join_token = print_join_token,
     .sign = sign,
 };

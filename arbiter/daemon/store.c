@@ -418,21 +418,28 @@ enum hf_err arbiter_policy_files(const struct arbiter_options *options,
 {
     const char *folder = options->etcd_state;
     char database[PATH_MAX];
+    bool has_failed = false;
 
-    *files = (struct policy_files){NULL, NULL};
-    if (!arbiter_cluster(options)) {
-        if (arbiter_database(options, database, error))
-            return error->code;
-        return open_policy_file(database, ".policy", &files->state, error);
-    }
-    if (!folder || !*folder)
+    *files = (struct policy_files){0};
+    if (!arbiter_cluster(options))
+        has_failed =
+            arbiter_database(options, database, error) ||
+            open_policy_file(database, ".policy", &files->state, error) ||
+            open_policy_file(database, ".revocations", &files->revocations,
+                             error);
+    else if (folder && *folder)
+        has_failed =
+            open_policy_file(folder, "/policy.json", &files->state, error) ||
+            open_policy_file(folder, "/revocations.jsonl", &files->revocations,
+                             error) ||
+            open_policy_file(folder, "/lock.db.policy", &files->former,
+                             error) ||
+            open_policy_file(folder, "/lock.db.revocations",
+                             &files->former_revocations, error);
+    if (!has_failed)
         return HF_ERR_OK;
-    if (open_policy_file(folder, "/policy.json", &files->state, error) ||
-        open_policy_file(folder, "/lock.db.policy", &files->former, error)) {
-        policy_files_close(files);
-        return error->code;
-    }
-    return HF_ERR_OK;
+    policy_files_close(files);
+    return error->code;
 }
 
 /* The trail (the history file) is next to the database or the etcd state file.

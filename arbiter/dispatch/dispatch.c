@@ -243,7 +243,8 @@ void dispatch_disconnect(struct dispatcher *dispatcher,
 /* End the waits and watches of clients whose certificates have been revoked. */
 static void end_polls_of_revoked(struct dispatcher *dispatcher)
 {
-    const struct policy_document *policy = policy_current(dispatcher->policy);
+    const struct policy *policy = dispatcher->policy;
+    struct hf_revocation revocation;
     struct pending_request *next;
     char identity[HF_IDENTITY_SIZE];
     struct hf_error error;
@@ -252,7 +253,8 @@ static void end_polls_of_revoked(struct dispatcher *dispatcher)
          pending = next) {
         next = pending->next;
         if ((!is_acquire(pending) && !is_watch(pending)) ||
-            !policy_document_revocation(policy, pending->caller.identity))
+            !revocations_find(policy_revocations(policy),
+                              pending->caller.identity, &revocation))
             continue;
         if (!pending->exchange) {
             /* The client is between two polls, and its next poll will be
@@ -323,6 +325,8 @@ static void handle_answer(struct dispatcher *dispatcher,
     struct pending_request *pending = pending_of(request);
     struct shard *next;
 
+    if (enrollment_handles(request) && enrollment_continue(dispatcher, pending))
+        return;
     if (pending->ticket)
         admission_answered(dispatcher->admission, pending->ticket,
                            pending->shard, request);

@@ -20,10 +20,10 @@
  * switched off for almost this long without losing its enrollment. */
 #define CERTIFICATE_LASTS_MS (INT64_C(90) * 86400000)
 /*
- * Certificates are backdated by this much, for arbiters whose clocks are
- * behind. Backdating cannot make a certificate escape a revocation, because a
- * revocation covers all of the host's certificates whose validity began before
- * the time of the revocation.
+ * The first certificate of a name is backdated by this much, for arbiters whose
+ * clocks are behind. Backdating cannot make a certificate escape a revocation,
+ * because a revocation covers all of the host's certificates whose validity
+ * began before the time of the revocation.
  */
 #define BACKDATE_MS INT64_C(300000)
 
@@ -40,17 +40,19 @@ static int64_t whole_second_ms(const struct dispatcher *dispatcher)
     return dispatcher->context->wall.ns / 1000000000 * 1000;
 }
 
-/* Return when the certificates of this host name were last revoked, or 0 if
- * never. */
+/* Return when the certificates of this host name were last revoked, or 0 if no
+ * revocation is in force. */
 static int64_t revoked_ms(const struct dispatcher *dispatcher, const char *name)
 {
-    const struct hf_revocation *revocation;
+    struct hf_revocation revocation;
     char identity[HF_IDENTITY_SIZE];
 
     snprintf(identity, sizeof(identity), "cert:%s", name);
-    revocation = policy_document_revocation(policy_current(dispatcher->policy),
-                                            identity);
-    return revocation ? revocation->at_ms : 0;
+    if (!revocations_find(policy_revocations(dispatcher->policy), identity,
+                          &revocation) ||
+        revocation_has_ended(&revocation, whole_second_ms(dispatcher)))
+        return 0;
+    return revocation.at_ms;
 }
 
 /* ---- names that no join token gets --------------------------------------- */
@@ -117,6 +119,13 @@ static bool has_special_rights(const struct policy_document *policy,
     return false;
 }
 
+static bool is_reserved(const struct dispatcher *dispatcher, const char *name)
+{
+    return is_name_of_server(dispatcher->context,
+                             policy_current(dispatcher->policy), name) ||
+           has_special_rights(policy_current(dispatcher->policy), name);
+}
+
 /* ---- the input ----------------------------------------------------------- */
 
 /* Compute the hash and the id of a join token from its secret. */
@@ -151,6 +160,17 @@ static enum hf_err prepare_token(const struct dispatcher *dispatcher,
                                  struct hf_enrollment_in *in,
                                  struct hf_error *error)
 {
+    if (in->token.replaces &&
+        (!hf_is_lower_host_name(in->token.names) || in->token.uses != 1))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "a token that replaces a host has one use, and is for one exact "
+            "name in lower case; give that name with --names");
+    if (in->token.replaces && is_reserved(dispatcher, in->token.names))
+        return hf_error_set(error, HF_ERR_DENIED,
+                            "the name %s is reserved, so no join token can "
+                            "enroll it; use arbiter enroll",
+                            in->token.names);
     if (!is_name_pattern(in->token.names))
         return hf_error_set(error, HF_ERR_USAGE,
                             "\"%s\" is not a host name in lower case, or the "
@@ -181,11 +201,10 @@ static enum hf_err prepare_enrollment(const struct dispatcher *dispatcher,
                             name);
     if (identify_token(dispatcher, in, error))
         return error->code;
-    in->is_name_reserved =
-        revoked_ms(dispatcher, name) ||
-        is_name_of_server(dispatcher->context,
-                          policy_current(dispatcher->policy), name) ||
-        has_special_rights(policy_current(dispatcher->policy), name);
+    in->is_name_reserved = is_reserved(dispatcher, name);
+    in->is_key_valid =
+        dispatcher->context->platform->ca->is_public_key(in->host.public_key);
+    in->revoked_ms = revoked_ms(dispatcher, name);
     memcpy(in->host.token, in->token.id, sizeof(in->host.token));
     in->host.issued_ms = whole_second_ms(dispatcher) - BACKDATE_MS;
     in->host.expires_ms = whole_second_ms(dispatcher) + CERTIFICATE_LASTS_MS;
@@ -233,6 +252,26 @@ static enum hf_err prepare_renewal(const struct dispatcher *dispatcher,
     in->host.expires_ms =
         MAX(expires_ms, whole_second_ms(dispatcher) + CERTIFICATE_LASTS_MS);
     in->revoked_ms = revoked_ms(dispatcher, peer->name);
+    in->is_key_valid =
+        dispatcher->context->platform->ca->is_public_key(in->host.public_key);
+    return HF_ERR_OK;
+}
+
+static enum hf_err prepare_record(const struct dispatcher *dispatcher,
+                                  struct hf_enrollment_in *in,
+                                  struct hf_error *error)
+{
+    if (!hf_is_host_name(in->host.name) || in->host.issued_ms <= 0 ||
+        in->host.expires_ms <= in->host.issued_ms)
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "this is not the name and the lifetime of a certificate");
+    /* Nobody could use the name until that certificate begins. */
+    if (in->host.issued_ms > whole_second_ms(dispatcher) + BACKDATE_MS)
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "the certificate is not valid yet; check the clock");
+    in->revoked_ms = revoked_ms(dispatcher, in->host.name);
     return HF_ERR_OK;
 }
 
@@ -253,12 +292,8 @@ static enum hf_err prepare_input(const struct dispatcher *dispatcher,
         return prepare_enrollment(dispatcher, in, error);
     if (request->kind == HF_REQUEST_HOST_RENEW)
         return prepare_renewal(dispatcher, pending->exchange->peer, in, error);
-    if (request->kind == HF_REQUEST_HOST_RECORD &&
-        (!hf_is_host_name(in->host.name) || in->host.issued_ms <= 0 ||
-         in->host.expires_ms <= in->host.issued_ms))
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "this is not the name and the lifetime of a "
-                            "certificate");
+    if (request->kind == HF_REQUEST_HOST_RECORD)
+        return prepare_record(dispatcher, in, error);
     return HF_ERR_OK;
 }
 
@@ -296,6 +331,20 @@ static void mark_revoked(const struct dispatcher *dispatcher,
     }
 }
 
+bool enrollment_continue(struct dispatcher *dispatcher,
+                         struct pending_request *pending)
+{
+    struct hf_request *request = pending->box.request;
+
+    if (request->answer != HF_ANSWER_DONE ||
+        !request->out.enrollment.replaces || request->in.enrollment.dry_run ||
+        pending->is_revoking)
+        return false;
+    pending->is_revoking = true;
+    policy_revoke_earlier(dispatcher->policy, request);
+    return true;
+}
+
 void enrollment_finish(const struct dispatcher *dispatcher,
                        struct hf_request *request)
 {
@@ -303,9 +352,15 @@ void enrollment_finish(const struct dispatcher *dispatcher,
     struct hf_enrollment_out *out = &request->out.enrollment;
     enum hf_err err = HF_ERR_OK;
 
-    if (request->answer != HF_ANSWER_DONE)
+    if (request->answer != HF_ANSWER_DONE || request->in.enrollment.dry_run)
         return;
-    if (request->kind == HF_REQUEST_HOST_LIST)
+    if (out->host.name[0] &&
+        out->host.issued_ms <= revoked_ms(dispatcher, out->host.name))
+        err = hf_error_set(&request->error, HF_ERR_DENIED,
+                           "%s has meanwhile been revoked or enrolled anew; "
+                           "see lockctl host ls",
+                           out->host.name);
+    else if (request->kind == HF_REQUEST_HOST_LIST)
         mark_revoked(dispatcher, out);
     else if (request->kind == HF_REQUEST_JOIN_TOKEN_CREATE)
         err = platform->ca->print_join_token(platform,

@@ -18,6 +18,11 @@ bool enrollment_handles(const struct hf_request *request);
  * this answers the request and frees `pending`. */
 void enrollment_begin(struct dispatcher *dispatcher,
                       struct pending_request *pending);
+/* Call this with each answer. If the lock service has recorded an enrollment
+ * that replaces earlier ones, this has the policy revoke their certificates,
+ * and returns true. The request is then answered a second time. */
+bool enrollment_continue(struct dispatcher *dispatcher,
+                         struct pending_request *pending);
 /* Complete the lock service's answer, for example with a signed certificate. If
  * that fails, the answer becomes FAILED. */
 void enrollment_finish(const struct dispatcher *dispatcher,

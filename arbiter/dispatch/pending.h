@@ -50,6 +50,8 @@ struct pending_request {
     struct caller_texts caller;
     struct pending_request *next;
     struct pending_request **link;
+    /* An enrollment has been passed on to policy_revoke_earlier. */
+    bool is_revoking;
 
     /* The remaining members are used only for an ACQUIRE. */
     /* The request's key in dispatcher->acquires. It is 0 for all other kinds of

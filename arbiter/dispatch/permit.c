@@ -65,13 +65,13 @@ static enum hf_err check_class(const struct hf_classes *classes,
  * the claimed identity and the secret match that signature.
  */
 static int authenticate(const struct arbiter_context *context,
-                        const struct policy_document *document,
+                        const struct policy *policy,
                         const struct hf_exchange *exchange,
                         const struct hf_request *request,
                         char identity[HF_IDENTITY_SIZE], struct hf_error *error)
 {
     int status =
-        identity_authenticate(context, document, exchange, identity, error);
+        identity_authenticate(context, policy, exchange, identity, error);
 
     if (status != 401)
         return status;
@@ -112,7 +112,7 @@ int permit_request(const struct arbiter_context *context,
     bool names_class = hf_request_row(request)->names_class;
     bool is_personal = hf_request_row(request)->sender == HF_SENDER_PERSON;
     int status =
-        authenticate(context, document, exchange, request, identity, error);
+        authenticate(context, policy, exchange, request, identity, error);
 
     if (status)
         return status;

@@ -8,7 +8,6 @@
 
 #include "arbiter/config/config.h"
 
-#include "arbiter/policy/policy.h"
 #include "base/utc.h"
 #include "base/words.h"
 
@@ -115,24 +114,26 @@ bool identity_is_unenrolled(const struct hf_exchange *exchange)
 
 /* Return 403 if a revocation covers the certificate of `identity` that became
  * valid at `issued`, and 0 otherwise. */
-static int check_revoked(const struct policy_document *policy,
-                         const char *identity, time_t issued,
-                         struct hf_error *error)
+static int check_revoked(const struct policy *policy, const char *identity,
+                         time_t issued, struct hf_error *error)
 {
-    const struct hf_revocation *revocation =
-        policy_document_revocation(policy, identity);
+    struct hf_revocation revocation;
 
-    if (!revocation || issued > revocation->at_ms / 1000)
+    if (!revocations_find(policy_revocations(policy), identity, &revocation) ||
+        issued > revocation.at_ms / 1000)
         return 0;
     (void)hf_error_set(
-        error, HF_ERR_DENIED,
-        "this certificate of %s was revoked at %s; enroll the host again",
-        identity, hf_utc_print_ms(revocation->at_ms, 0).text);
+        error, HF_ERR_DENIED, "this certificate of %s was revoked at %s%s",
+        identity, hf_utc_print_ms(revocation.at_ms, 0).text,
+        revocation.is_replacement ? ", when that name was enrolled anew; use "
+                                    "the new credentials, or another name"
+                                  : "; enroll the host again (see lockctl "
+                                    "join-token create --replace)");
     return 403;
 }
 
 static int authenticate_forwarded(const struct arbiter_context *context,
-                                  const struct policy_document *policy,
+                                  const struct policy *policy,
                                   const char *header, char to[HF_IDENTITY_SIZE],
                                   struct hf_error *error)
 {
@@ -162,7 +163,7 @@ static int authenticate_forwarded(const struct arbiter_context *context,
 }
 
 int identity_authenticate(const struct arbiter_context *context,
-                          const struct policy_document *policy,
+                          const struct policy *policy,
                           const struct hf_exchange *exchange,
                           char to[HF_IDENTITY_SIZE], struct hf_error *error)
 {
@@ -178,7 +179,8 @@ int identity_authenticate(const struct arbiter_context *context,
     /* A proxy must always forward the identity of its client. If it could use
      * its own identity, all its clients would share that identity. */
     if (is_named &&
-        hf_word_index(policy_access(context, policy)->proxies, ",", to) >= 0)
+        hf_word_index(policy_access(context, policy_current(policy))->proxies,
+                      ",", to) >= 0)
         return authenticate_forwarded(context, policy, header, to, error);
     if (header) {
         (void)hf_error_set(

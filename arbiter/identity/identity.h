@@ -13,7 +13,7 @@
 #define ARBITER_IDENTITY_IDENTITY_H
 
 #include "arbiter/platform/context.h"
-#include "arbiter/policy/document.h"
+#include "arbiter/policy/policy.h"
 
 /* The identity shared by all https clients that have no credentials yet. */
 #define ARBITER_UNENROLLED "unenrolled"
@@ -42,7 +42,7 @@ bool identity_of_peer(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE]);
  * certificate), 503 (out of memory).
  */
 int identity_authenticate(const struct arbiter_context *context,
-                          const struct policy_document *policy,
+                          const struct policy *policy,
                           const struct hf_exchange *exchange,
                           char to[HF_IDENTITY_SIZE], struct hf_error *error);
 /* If the request carries a login token, replace `identity` and *names with

@@ -39,7 +39,7 @@
 enum {
     CA_DAYS = 7300,
     OWN_DAYS = 3650,
-    HOST_DAYS = 5 * 365,
+    HOST_DAYS = HF_HOST_DAYS_MAX,
     RENEW_DAYS = 30,
     EARLY_SECONDS = 86400,
     PEM_MAX = 65536
@@ -564,7 +564,7 @@ enum hf_err hf_tls_ca_fingerprint(const char *path, uint8_t to[HF_SHA256_SIZE],
 
 /* Convert the host's public key for OpenSSL. Returns NULL if it is not a point
  * on the curve P-256. */
-static EVP_PKEY *public_key_of(const struct hf_host *host)
+static EVP_PKEY *public_key_of(const uint8_t bytes[HF_PUBLIC_KEY_SIZE])
 {
     char curve[] = "P-256";
     uint8_t point[HF_PUBLIC_KEY_SIZE];
@@ -576,12 +576,21 @@ static EVP_PKEY *public_key_of(const struct hf_host *host)
     EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
     EVP_PKEY *key = NULL;
 
-    memcpy(point, host->public_key, sizeof(point));
+    memcpy(point, bytes, sizeof(point));
     if (context && EVP_PKEY_fromdata_init(context) == 1)
         (void)EVP_PKEY_fromdata(context, &key, EVP_PKEY_PUBLIC_KEY, parameters);
     EVP_PKEY_CTX_free(context);
     ERR_clear_error();
     return key;
+}
+
+bool hf_tls_is_public_key(const uint8_t key[HF_PUBLIC_KEY_SIZE])
+{
+    EVP_PKEY *converted = public_key_of(key);
+    bool is_valid = converted != NULL;
+
+    EVP_PKEY_free(converted);
+    return is_valid;
 }
 
 /* Append each certificate in the PEM text to out->certificates. Returns false
@@ -616,7 +625,7 @@ enum hf_err hf_tls_ca_certify(const char *path, struct hf_enrollment_out *out,
     struct hf_buf trusted = HF_BUF_INIT(PEM_MAX);
     struct hf_buf own = HF_BUF_INIT(PEM_MAX);
     struct pair authority = {NULL, NULL};
-    struct pair pair = {NULL, public_key_of(&out->host)};
+    struct pair pair = {NULL, public_key_of(out->host.public_key)};
     enum hf_err err;
 
     if (!pair.key)

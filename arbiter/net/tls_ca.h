@@ -77,6 +77,8 @@ enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
                            struct hf_buf *ca, struct hf_buf *to,
                            struct hf_error *error);
 
+/* Is this a point on the curve P-256? Also false if out of memory. */
+bool hf_tls_is_public_key(const uint8_t key[HF_PUBLIC_KEY_SIZE]);
 /* Compute a SHA-256 hash. Returns false if out of memory. */
 bool hf_tls_sha256(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE]);
 

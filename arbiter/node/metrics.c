@@ -330,7 +330,7 @@ enum hf_err metrics_print(const struct arbiter_node *node,
                 policy_current(node->policy)->version);
     metrics_one(to, "revoked_identities", "gauge",
                 "Identities whose earlier certificates are refused.",
-                policy_current(node->policy)->revocation_count);
+                revocations_count(policy_revocations(node->policy)));
     if (caller_expires)
         metrics_one(
             to, "caller_certificate_expires_seconds", "gauge",

@@ -33,12 +33,16 @@ enum hf_err arbiter_node_new(struct arbiter_platform *platform,
     node->context.options = options;
     node->context.is_on_etcd = is_on_etcd;
     read_clocks(&node->context);
+    if (context_random(&node->context, node->context.hash_key,
+                       sizeof(node->context.hash_key), error)) {
+        policy_files_close(files);
+        return error->code;
+    }
     if (policy_open(&node->context, &node->shards, files, &node->policy, error))
         return error->code;
     node->replier.context = &node->context;
     node->replier.policy = node->policy;
-    return context_random(&node->context, node->context.hash_key,
-                          sizeof(node->context.hash_key), error);
+    return HF_ERR_OK;
 }
 
 int64_t arbiter_node_ttl_max_ms(const struct arbiter_node *node)

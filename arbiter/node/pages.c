@@ -244,8 +244,8 @@ bool pages_serve(struct arbiter_node *node, struct hf_exchange *exchange)
     for (enum page i = HTML; i < PAGES; i++) {
         if (strcmp(request->path, pages[i].path) != 0)
             continue;
-        if (identity_authenticate(&node->context, policy_current(node->policy),
-                                  exchange, identity, &error) == 403)
+        if (identity_authenticate(&node->context, node->policy, exchange,
+                                  identity, &error) == 403)
             reply_error(&node->replier, exchange, 403, &error);
         else if (i == HTML && exchange->peer->kind == HF_PEER_UNIX)
             send_refusal(

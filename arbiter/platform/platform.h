@@ -69,6 +69,8 @@ typedef void arbiter_worker_function(struct arbiter_worker *worker,
 struct arbiter_ca_ops {
     /* Compute a SHA-256 hash. Returns false if out of memory. */
     bool (*hash)(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE]);
+    /* Is this a point on the curve P-256, which `sign` accepts? */
+    bool (*is_public_key)(const uint8_t key[HF_PUBLIC_KEY_SIZE]);
     /* Write the join token for `secret` to `to`. A join token is the line of
      * text with which a host enrolls. Errors: CONFIG (the arbiter has no
      * address that other hosts can reach), NOMEM. */

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "api/fields.h"
 #include "base/fnv.h"
@@ -62,11 +61,6 @@ static int by_name(const void *left, const void *right)
     return strcmp(left, right);
 }
 
-static int by_any_case(const void *left, const void *right)
-{
-    return strcasecmp(left, right);
-}
-
 static const void *find_by_name(const char *name, const void *list,
                                 size_t count, size_t size)
 {
@@ -118,50 +112,6 @@ bool policy_document_fill(struct policy_document *to,
     return true;
 }
 
-/* ---- revocations --------------------------------------------------------- */
-
-static struct hf_revocation *revocation_in(struct hf_revocation *list,
-                                           size_t count, const char *identity)
-{
-    return count ? bsearch(identity, list, count, sizeof(*list), by_any_case)
-                 : NULL;
-}
-
-const struct hf_revocation *
-policy_document_revocation(const struct policy_document *document,
-                           const char *identity)
-{
-    return revocation_in(document->revocations, document->revocation_count,
-                         identity);
-}
-
-int policy_document_revoke(struct policy_document *document,
-                           const struct hf_revocation *list, size_t count)
-{
-    size_t sorted = document->revocation_count;
-    struct hf_revocation *all =
-        reallocarray(document->revocations, sorted + count + 1, sizeof(*all));
-    int changed = 0;
-
-    if (!all)
-        return -1;
-    document->revocations = all;
-    for (size_t i = 0; i < count; i++) {
-        struct hf_revocation *known =
-            revocation_in(all, sorted, list[i].identity);
-
-        if (known && known->at_ms >= list[i].at_ms)
-            continue;
-        if (known)
-            *known = list[i];
-        else
-            all[document->revocation_count++] = list[i];
-        changed++;
-    }
-    qsort(all, document->revocation_count, sizeof(*all), by_any_case);
-    return changed;
-}
-
 /* ---- the difference ------------------------------------------------------ */
 
 /* Append one change to `to`, unless `before` and `after` are equal. Returns
@@ -185,6 +135,18 @@ static bool add_change(struct hf_policy_out *to, const char *kind,
     snprintf(change->before, sizeof(change->before), "%s", before);
     snprintf(change->after, sizeof(change->after), "%s", after);
     return true;
+}
+
+bool policy_describe_revocation(const struct hf_revocation *revocation,
+                                struct hf_policy_out *to)
+{
+    char state[HF_CLASS_TEMPLATE_SIZE];
+
+    snprintf(state, sizeof(state), "%s by %.200s",
+             revocation->is_replacement ? "replaced" : "revoked",
+             revocation->by);
+    return add_change(to, "identity", revocation->identity, "certificates",
+                      "valid", state);
 }
 
 static const char *retired_field_of(const struct hf_class *class)
@@ -337,17 +299,6 @@ bool policy_document_compare(const struct policy_document *before,
 {
     bool is_complete = true;
 
-    for (size_t i = 0; is_complete && i < after->revocation_count; i++) {
-        const struct hf_revocation *now = &after->revocations[i];
-        const struct hf_revocation *then =
-            policy_document_revocation(before, now->identity);
-        char state[HF_CLASS_TEMPLATE_SIZE];
-
-        snprintf(state, sizeof(state), "revoked by %.200s", now->by);
-        if (!then || then->at_ms < now->at_ms)
-            is_complete = add_change(to, "identity", now->identity,
-                                     "certificates", "valid", state);
-    }
     for (size_t i = 0; is_complete && i < before->class_count; i++)
         if (!policy_document_class(after, before->classes[i].name))
             is_complete = add_change(to, "class", before->classes[i].name, "",

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The policy as a single value: the lock classes, which identities belong to
- * which person, the identities with read-only access, and the revoked
- * identities. The store and the arbiter's state file hold it in the same JSON
- * format. policy.c keeps it up to date; see docs/internals/policy.md.
+ * which person, and the identities with read-only access. The store and the
+ * arbiter's state file hold it in the same JSON format. policy.c keeps it up to
+ * date; see docs/internals/policy.md.
  */
 #ifndef ARBITER_POLICY_DOCUMENT_H
 #define ARBITER_POLICY_DOCUMENT_H
@@ -38,8 +38,8 @@ struct policy_document {
     struct arbiter_member *members;
     size_t member_count;
     struct arbiter_access access;
-    /* A "policy apply" does not change the revocations, and no revocation is
-     * ever removed. */
+    /* Release 0.9.0 keeps its revocations here. This list only passes
+     * revocations to and from that release; see revocations.h. */
     struct hf_revocation *revocations;
     size_t revocation_count;
     /* The largest ttl.max of any class since the arbiter started. This is saved
@@ -76,17 +76,11 @@ policy_document_class(const struct policy_document *document, const char *name);
  */
 bool policy_document_renames_keys(const struct policy_document *document,
                                   const struct hf_class *class);
-/* Return the revocation of this identity, ignoring case, or NULL if the
- * identity has never been revoked. */
-const struct hf_revocation *
-policy_document_revocation(const struct policy_document *document,
-                           const char *identity);
-/* Merge `list` into the document's revocations; for each identity the later
- * time wins. Returns how many revocations were added or updated, or -1 if out
- * of memory. */
-int policy_document_revoke(struct policy_document *document,
-                           const struct hf_revocation *list, size_t count);
 
+/* Append a change that describes `revocation` to `to`. Returns false if out of
+ * memory. */
+bool policy_describe_revocation(const struct hf_revocation *revocation,
+                                struct hf_policy_out *to);
 /* Append the differences between `before` and `after` to `to`. Returns false if
  * out of memory. */
 bool policy_document_compare(const struct policy_document *before,

@@ -2,9 +2,10 @@
 /*
  * Keeps the policy (the lock classes, the people and the revoked identities)
  * the same in memory, in the store, and in a local copy, the "state file". The
- * "rules" are the policy without its revocations. In the store, the policy is
+ * "rules" are the policy without its revocations. In the store, the rules are
  * split into several records, the "parts". One more record, the "head",
- * describes the last change.
+ * describes the last change. The revocations have records and a file of their
+ * own (revocations.h).
  *
  * A "round" is one cycle of reading the policy from the store and, if
  * necessary, writing it. Before "lockctl policy apply" writes changed classes,
@@ -38,6 +39,15 @@
 #define STAMP_LIMIT hf_span_ms(20000)
 
 enum { POLICY_PATH_SIZE = 32 };
+/* While there are at most this many revocations, the stored document has a copy
+ * of them, so that arbiters of release 0.9.0 obey them during an upgrade. */
+enum { COPIED_REVOCATIONS_MAX = 256 };
+/* That release refuses unknown members, so the copy has this value in `by`
+ * instead of is_own_ca. Without it, importing the copy would make a revocation
+ * permanent. */
+#define BY_OWN_CA "the built-in CA"
+/* A value of head_hash that makes the next round read everything. */
+enum { HEAD_UNREAD = 1 };
 
 struct policy {
     const struct arbiter_context *context;
@@ -50,19 +60,22 @@ struct policy {
     struct hf_request_queue answered;
     /* Requests that must next be submitted to their shard. */
     struct hf_request_queue to_submit;
-    bool has_new_revocations;
+    struct revocations *revocations;
     /* If the reloaded class files change how a class derives the lock key of a
      * job, or remove a class, the reload is carried out by this internal
      * POLICY_APPLY request; see policy_reload. */
     struct hf_request reload;
     bool wants_reload;
 
-    /* The stage of the current round. A round reads the head record, reads all
-     * parts if the head has changed, and may then write the policy. */
+    /* The stage of the current round. A round reads the head record, reads the
+     * new revocations and all parts if the head has changed, and may then write
+     * the policy. */
     enum {
         POLICY_IDLE,
         POLICY_HEAD,
+        POLICY_REVOCATIONS,
         POLICY_PARTS,
+        POLICY_APPEND, /* writes revocations, and then begins again */
         POLICY_ANNOUNCE,
         POLICY_WRITE
     } stage;
@@ -82,9 +95,13 @@ struct policy {
     /* A hash of that head record. It detects a change even after a restore of
      * the store, when revisions repeat. */
     uint64_t head_hash;
+    uint64_t new_head_hash; /* becomes head_hash when everything is read */
     struct hf_store_identity identity;
     struct hf_store_request request;
-    struct hf_branch branch;
+    /* The second branch has the actions for the log of revocations. */
+    struct hf_branch branches[2];
+    struct hf_action log_actions[REVOCATIONS_WRITE_ACTIONS_MAX];
+    size_t log_action_count;
     struct hf_condition condition;
     struct hf_action actions[1 + POLICY_PARTS_MAX];
     char paths[POLICY_PARTS_MAX][POLICY_PATH_SIZE];
@@ -97,7 +114,12 @@ struct policy {
     int64_t stamp_ms;
     struct hf_time stamp_expires;
 
-    struct hf_durable_file *file; /* the state file, or NULL */
+    struct hf_durable_file *file;             /* the state file, or NULL */
+    struct hf_durable_file *revocations_file; /* may be NULL */
+    /* The revocations from a state file of release 0.9.0. They stay in that
+     * file until revocations_file has them. */
+    struct hf_revocation *imported;
+    size_t imported_count;
     /* the largest ttl.max of any class since the arbiter started */
     int64_t ttl_max_ms;
     int64_t saved_ttl_max_ms; /* ttl_max_ms from the arbiter's previous run */
@@ -154,7 +176,7 @@ static bool finish_save(struct policy *policy, bool blocks)
     if (errnum)
         context_log(policy->context, ARBITER_WARNING,
                     "cannot write %s: %s; a restore of the store may bring "
-                    "back an older policy, and revoked hosts",
+                    "back an older policy",
                     policy->file->path, strerror(errnum));
     return true;
 }
@@ -172,12 +194,39 @@ static void save_state_file(struct policy *policy, bool blocks)
     if (!policy->file)
         return;
     copy.ttl_max_ms = policy->ttl_max_ms;
+    copy.revocations = policy->imported;
+    copy.revocation_count = policy->imported_count;
     (void)hf_field_encode(policy_document_fields, &copy, &text);
     policy->file->ops->start_write(policy->file, &text);
     policy->is_saving = true;
     hf_buf_clear(&text);
     if (blocks)
         (void)finish_save(policy, true);
+}
+
+static void save_files(struct policy *policy, bool blocks)
+{
+    if (revocations_save(policy->revocations, policy->revocations_file, blocks))
+        policy->imported_count = 0;
+    if (policy->is_unsaved || policy->is_saving)
+        save_state_file(policy, blocks);
+}
+
+/* Add the revocations that release 0.9.0 has written into a document. */
+static enum hf_err import_revocations(struct policy *policy,
+                                      const struct policy_document *document,
+                                      struct hf_error *error)
+{
+    for (size_t i = 0; i < document->revocation_count; i++) {
+        struct hf_revocation revocation = document->revocations[i];
+
+        revocation.is_own_ca = strcmp(revocation.by, BY_OWN_CA) == 0;
+        if (!revocation_has_ended(&revocation,
+                                  policy->context->wall.ns / 1000000) &&
+            revocations_add(policy->revocations, &revocation, error))
+            return error->code;
+    }
+    return HF_ERR_OK;
 }
 
 static enum hf_err load_state_file(struct policy *policy,
@@ -214,6 +263,26 @@ static enum hf_err load_state_file(struct policy *policy,
     return err;
 }
 
+static enum hf_err load_files(struct policy *policy,
+                              const struct policy_files *files,
+                              struct hf_error *error)
+{
+    struct policy_document *current = &policy->current;
+
+    if (load_state_file(policy, files->former, error) ||
+        revocations_load(policy->revocations, files->revocations, error) ||
+        (!current->version &&
+         revocations_load(policy->revocations, files->former_revocations,
+                          error)) ||
+        import_revocations(policy, current, error))
+        return error->code;
+    policy->imported = current->revocations;
+    policy->imported_count = current->revocation_count;
+    current->revocations = NULL;
+    current->revocation_count = 0;
+    return HF_ERR_OK;
+}
+
 /* ---- what is in force ---------------------------------------------------- */
 
 /* Make the classes of `current` visible to the lock service. */
@@ -231,16 +300,13 @@ static void publish_classes(struct policy *policy)
     policy->classes.known.ttl_max_ms = policy_ttl_max_ms(policy);
 }
 
-/* Put `from` into force, but keep the current revocations. Clears `from`. */
+/* Put `from` into force. Clears `from`. */
 static void install_policy(struct policy *policy, struct policy_document *from)
 {
     struct policy_document *current = &policy->current;
     struct policy_document old = *current;
 
     *current = *from;
-    current->revocations = old.revocations;
-    current->revocation_count = old.revocation_count;
-    old.revocations = from->revocations;
     *from = old;
     policy_document_clear(from);
     publish_classes(policy);
@@ -261,27 +327,46 @@ static void install_policy(struct policy *policy, struct policy_document *from)
                 current->by);
 }
 
-static enum hf_err merge_revocations(struct policy *policy,
-                                     const struct hf_revocation *list,
-                                     size_t count, struct hf_error *error)
+/* Encode the rules of `document` into policy->text, with a copy of the
+ * revocations if they are few and there is room. Errors: USAGE (the rules are
+ * too long), NOMEM. */
+static enum hf_err encode_for_store(struct policy *policy,
+                                    const struct policy_document *document)
 {
-    int changed = policy_document_revoke(&policy->current, list, count);
+    struct policy_document copy = *document;
 
-    if (changed > 0) {
-        policy->is_unsaved = true;
-        policy->has_new_revocations = true;
+    copy.revocation_count = revocations_count(policy->revocations);
+    if (copy.revocation_count &&
+        copy.revocation_count <= COPIED_REVOCATIONS_MAX) {
+        enum hf_err err;
+
+        copy.revocations =
+            calloc(copy.revocation_count, sizeof(*copy.revocations));
+        if (!copy.revocations)
+            return HF_ERR_NOMEM;
+        revocations_list(policy->revocations, copy.revocations);
+        for (size_t i = 0; i < copy.revocation_count; i++) {
+            if (copy.revocations[i].is_own_ca)
+                memcpy(copy.revocations[i].by, BY_OWN_CA, sizeof(BY_OWN_CA));
+        }
+        hf_buf_reset(&policy->text);
+        err = hf_field_encode(policy_document_fields, &copy, &policy->text);
+        free(copy.revocations);
+        if (err != HF_ERR_USAGE)
+            return err;
     }
-    return changed < 0 ? no_memory(error) : HF_ERR_OK;
+    copy.revocations = NULL;
+    copy.revocation_count = 0;
+    hf_buf_reset(&policy->text);
+    return hf_field_encode(policy_document_fields, &copy, &policy->text);
 }
 
 static enum hf_err encode_document(struct policy *policy,
                                    const struct policy_document *document,
                                    struct hf_error *error)
 {
-    enum hf_err err;
+    enum hf_err err = encode_for_store(policy, document);
 
-    hf_buf_reset(&policy->text);
-    err = hf_field_encode(policy_document_fields, document, &policy->text);
     if (err == HF_ERR_USAGE)
         return hf_error_set(error, HF_ERR_CONFIG,
                             "the policy has more than %d bytes; remove classes "
@@ -304,9 +389,7 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
     /* If no policy has been applied yet, `current` only holds what the local
      * files said at the start. In that case we compare the next policy with
      * `none`, which has no rules. */
-    const struct policy_document none = {.revocations = current->revocations,
-                                         .revocation_count =
-                                             current->revocation_count};
+    const struct policy_document none = {0};
 
     if (read_files(policy, next, error))
         return error->code;
@@ -320,9 +403,7 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
     next->at_ms = MAX(policy->context->wall.ns / 1000000,
                       MAX(current->at_ms, policy->stamp_ms) + 1);
     snprintf(next->by, sizeof(next->by), "%s", by);
-    if (policy_document_revoke(next, current->revocations,
-                               current->revocation_count) < 0 ||
-        !policy_document_compare(current->version ? current : &none, next, out))
+    if (!policy_document_compare(current->version ? current : &none, next, out))
         return no_memory(error);
     out->version = out->count ? next->version : current->version;
     return HF_ERR_OK;
@@ -347,11 +428,12 @@ enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
     return err;
 }
 
-static enum hf_err set_up(struct policy *policy, struct hf_durable_file *former,
+static enum hf_err set_up(struct policy *policy,
+                          const struct policy_files *files,
                           struct hf_error *error)
 {
     struct policy_document *current = &policy->current;
-    enum hf_err err = load_state_file(policy, former, error);
+    enum hf_err err = load_files(policy, files, error);
 
     policy->saved_ttl_max_ms = current->ttl_max_ms;
     current->ttl_max_ms = 0;
@@ -379,12 +461,18 @@ static enum hf_err set_up(struct policy *policy, struct hf_durable_file *former,
     return err;
 }
 
+static void close_file(struct hf_durable_file *file)
+{
+    if (file)
+        file->ops->close(file);
+}
+
 void policy_files_close(const struct policy_files *files)
 {
-    if (files->state)
-        files->state->ops->close(files->state);
-    if (files->former)
-        files->former->ops->close(files->former);
+    close_file(files->state);
+    close_file(files->former);
+    close_file(files->revocations);
+    close_file(files->former_revocations);
 }
 
 enum hf_err policy_open(const struct arbiter_context *context,
@@ -403,12 +491,15 @@ enum hf_err policy_open(const struct arbiter_context *context,
     policy->context = context;
     policy->shards = shards;
     policy->file = files->state;
+    policy->revocations_file = files->revocations;
+    policy->revocations = revocations_new(context);
+    policy->head_hash = HEAD_UNREAD;
     policy->classes.known.list = policy->classes.list;
     hf_buf_init(&policy->text, POLICY_BYTES_MAX);
     hf_buf_init(&policy->head, HF_STORE_VALUE_BYTES_MAX);
-    err = set_up(policy, files->former, error);
-    if (files->former)
-        files->former->ops->close(files->former);
+    err = policy->revocations ? set_up(policy, files, error) : no_memory(error);
+    close_file(files->former);
+    close_file(files->former_revocations);
     return err;
 }
 
@@ -435,29 +526,64 @@ int64_t policy_ttl_max_ms(const struct policy *policy)
     return MAX(policy->saved_ttl_max_ms, policy->ttl_max_ms);
 }
 
+const struct revocations *policy_revocations(const struct policy *policy)
+{
+    return policy->revocations;
+}
+
 bool policy_take_new_revocations(struct policy *policy)
 {
-    bool has_new = policy->has_new_revocations;
+    return revocations_take_news(policy->revocations);
+}
 
-    policy->has_new_revocations = false;
-    return has_new;
+/* Put a revocation into force at this arbiter. A later round stores it. */
+static enum hf_err add_revocation(struct policy *policy,
+                                  struct hf_revocation *revocation,
+                                  struct hf_error *error)
+{
+    const struct arbiter_context *context = policy->context;
+
+    /* A proxy may forward the certificates of any CA. */
+    revocation->is_own_ca =
+        context->platform->ca && policy->current.version &&
+        !policy_access(context, &policy->current)->proxies[0] &&
+        strncmp(revocation->identity, "cert:", strlen("cert:")) == 0;
+    return revocations_add(policy->revocations, revocation, error);
+}
+
+/* Make an operator's revocation cover the identity's latest enrollment, even if
+ * that was dated by an arbiter whose clock is ahead of ours. */
+static void cover_enrollment(const struct policy *policy,
+                             struct hf_revocation *revocation)
+{
+    struct hf_revocation known;
+
+    if (revocations_find(policy->revocations, revocation->identity, &known) &&
+        known.is_replacement)
+        revocation->at_ms = MAX(revocation->at_ms, known.at_ms + 1);
 }
 
 /* ---- a round ------------------------------------------------------------- */
 
 static void send_txn(struct policy *policy, int stage, size_t action_count)
 {
-    bool writes = stage == POLICY_WRITE;
+    bool writes = stage == POLICY_WRITE || stage == POLICY_APPEND;
 
     hf_store_request_clear(&policy->request);
-    policy->branch = (struct hf_branch){.conditions = &policy->condition,
-                                        .condition_count = writes,
-                                        .then = policy->actions,
-                                        .then_count = action_count};
+    policy->branches[0] = (struct hf_branch){.conditions = &policy->condition,
+                                             .condition_count = writes,
+                                             .then = policy->actions,
+                                             .then_count = action_count};
     policy->request = (struct hf_store_request){.kind = HF_STORE_TXN,
-                                                .branches = &policy->branch,
+                                                .branches = policy->branches,
                                                 .branch_count = 1,
                                                 .by_operator = writes};
+    if (stage == POLICY_APPEND) {
+        policy->branches[1] = policy->branches[0];
+        policy->branches[1].then = policy->log_actions;
+        policy->branches[1].then_count = policy->log_action_count;
+        policy->request.branch_count = 2;
+    }
     if (writes)
         policy->request.expect = policy->identity;
     policy->stage = stage;
@@ -470,6 +596,21 @@ static void read_head(struct policy *policy)
     policy->actions[0] = (struct hf_action){
         .kind = HF_DO_GET, .key = hf_bytes_of(HF_POLICY_HEAD_PATH)};
     send_txn(policy, POLICY_HEAD, 1);
+}
+
+static void read_revocations(struct policy *policy)
+{
+    revocations_prepare_read(policy->revocations, policy->actions);
+    send_txn(policy, POLICY_REVOCATIONS, REVOCATIONS_READ_ACTIONS);
+}
+
+static void read_parts(struct policy *policy)
+{
+    policy->actions[0] = (struct hf_action){.kind = HF_DO_RANGE,
+                                            .key = hf_bytes_of(HF_POLICY_PATH),
+                                            .value = hf_bytes_of(""),
+                                            .limit = POLICY_PARTS_MAX + 1};
+    send_txn(policy, POLICY_PARTS, 1);
 }
 
 /* End the current round, and complete the request that it has handled, if any.
@@ -514,19 +655,17 @@ static void finish_round(struct policy *policy, const struct hf_error *error)
 }
 
 /* Encode the head record. It says who has changed what, for the audit trail. */
-static enum hf_err encode_head(struct policy *policy,
-                               const struct policy_document *document)
+static enum hf_err encode_head(struct policy *policy, uint64_t version,
+                               const struct hf_policy_out *changes)
 {
-    struct hf_policy_head head = {.version = document->version,
+    struct hf_policy_head head = {.version = version,
                                   .at_ms = policy->context->wall.ns / 1000000};
-    struct hf_policy_out out = {0};
-    bool is_complete = policy_document_compare(&policy->stored, document, &out);
     size_t size = 0;
 
     snprintf(head.by, sizeof(head.by), "%s",
              policy->serving ? policy->serving->caller.identity : "arbiter");
-    for (size_t i = 0; i < out.count && size < sizeof(head.what); i++) {
-        const struct hf_policy_change *change = &out.items[i];
+    for (size_t i = 0; i < changes->count && size < sizeof(head.what); i++) {
+        const struct hf_policy_change *change = &changes->items[i];
 
         size += (size_t)snprintf(head.what + size, sizeof(head.what) - size,
                                  "%s%s %s%s%s: %s", i ? "; " : "", change->kind,
@@ -535,22 +674,18 @@ static enum hf_err encode_head(struct policy *policy,
     }
     if (size >= sizeof(head.what))
         memcpy(head.what + sizeof(head.what) - sizeof("..."), "...", 3);
-    free(out.items);
     hf_buf_reset(&policy->head);
-    return is_complete
-               ? hf_field_encode(hf_policy_head_fields, &head, &policy->head)
-               : HF_ERR_NOMEM;
+    return hf_field_encode(hf_policy_head_fields, &head, &policy->head);
 }
 
-static enum hf_err write_policy(struct policy *policy,
-                                const struct policy_document *document,
-                                struct hf_error *error)
+/* Write the encoded head, on condition that the stored head is unchanged. With
+ * `has_parts`, write the encoded document too. */
+static void send_write(struct policy *policy, int stage, bool has_parts)
 {
     const struct hf_buf *text = &policy->text;
+    size_t part_count = has_parts ? POLICY_PARTS_MAX : 0;
 
-    if (encode_head(policy, document))
-        return no_memory(error);
-    for (size_t i = 0; i < POLICY_PARTS_MAX; i++) {
+    for (size_t i = 0; i < part_count; i++) {
         size_t at = MIN(i * HF_STORE_VALUE_BYTES_MAX, text->size);
         size_t size = MIN(text->size - at, HF_STORE_VALUE_BYTES_MAX);
 
@@ -561,7 +696,7 @@ static enum hf_err write_policy(struct policy *policy,
                                .key = hf_bytes_of(policy->paths[i]),
                                .value = {text->data + at, size}};
     }
-    policy->actions[POLICY_PARTS_MAX] =
+    policy->actions[part_count] =
         (struct hf_action){.kind = HF_DO_PUT,
                            .key = hf_bytes_of(HF_POLICY_HEAD_PATH),
                            .value = {policy->head.data, policy->head.size}};
@@ -569,24 +704,55 @@ static enum hf_err write_policy(struct policy *policy,
         .kind = policy->head_revision ? HF_IF_UNCHANGED : HF_IF_ABSENT,
         .key = hf_bytes_of(HF_POLICY_HEAD_PATH),
         .revision = policy->head_revision};
-    send_txn(policy, POLICY_WRITE, POLICY_PARTS_MAX + 1);
+    send_txn(policy, stage, part_count + 1);
+}
+
+static enum hf_err write_policy(struct policy *policy,
+                                const struct policy_document *document,
+                                struct hf_error *error)
+{
+    struct hf_policy_out changes = {0};
+    bool is_encoded =
+        policy_document_compare(&policy->stored, document, &changes) &&
+        !encode_head(policy, document->version, &changes);
+
+    free(changes.items);
+    if (!is_encoded)
+        return no_memory(error);
+    send_write(policy, POLICY_WRITE, true);
     return HF_ERR_OK;
 }
 
-/* Does the store lack a revocation, or the version of the rules, that is in
- * force at this arbiter? */
+/* Append one record to the log of revocations. The stored rules stay as they
+ * are. Their document is written only to update its copy of the revocations, or
+ * because a head must not exist without it. */
+static enum hf_err append_revocations(struct policy *policy,
+                                      struct hf_error *error)
+{
+    bool has_parts =
+        !policy->head_revision ||
+        revocations_count(policy->revocations) <= COPIED_REVOCATIONS_MAX;
+    struct hf_policy_out changes = {0};
+    bool is_encoded;
+
+    if (has_parts && encode_document(policy, &policy->stored, error))
+        return error->code;
+    policy->log_action_count = revocations_prepare_write(
+        policy->revocations, policy->log_actions, &changes);
+    is_encoded = policy->log_action_count &&
+                 !encode_head(policy, policy->stored.version, &changes);
+    free(changes.items);
+    if (!is_encoded)
+        return no_memory(error);
+    policy->head_hash = HEAD_UNREAD;
+    send_write(policy, POLICY_APPEND, has_parts);
+    return HF_ERR_OK;
+}
+
+/* Does the store lack the version of the rules that is in force here? */
 static bool is_store_behind(const struct policy *policy)
 {
-    const struct policy_document *current = &policy->current;
-
-    for (size_t i = 0; i < current->revocation_count; i++) {
-        const struct hf_revocation *stored = policy_document_revocation(
-            &policy->stored, current->revocations[i].identity);
-
-        if (!stored || stored->at_ms < current->revocations[i].at_ms)
-            return true;
-    }
-    return current->at_ms != policy->stored.at_ms;
+    return policy->current.at_ms != policy->stored.at_ms;
 }
 
 /*
@@ -687,6 +853,34 @@ static enum hf_err decide_after_read(struct policy *policy,
     }
     if (!request && has_stale_stamp(policy))
         return overtake_stamp(policy, error);
+    if (document == &policy->next || is_store_behind(policy)) {
+        err = encode_document(policy, document, error);
+        if (err)
+            return err;
+        if (!is_dry)
+            return write_policy(policy, document, error);
+    }
+    finish_round(policy, NULL);
+    return HF_ERR_OK;
+}
+
+/* Everything has been read. Store the revocations that the store lacks, and
+ * then go on to the rules. */
+static enum hf_err store_revocations(struct policy *policy,
+                                     struct hf_error *error)
+{
+    struct hf_request *request = policy->serving;
+
+    /* The round may have found an enrollment that was unknown until now. */
+    if (request && request->kind == HF_REQUEST_REVOKE) {
+        cover_enrollment(policy, &request->out.revocation);
+        if (add_revocation(policy, &request->out.revocation, error))
+            return error->code;
+    }
+    if (!revocations_has_unstored(policy->revocations) ||
+        (request && request->kind == HF_REQUEST_POLICY_APPLY &&
+         request->in.policy.dry_run))
+        return decide_after_read(policy, error);
     /*
      * A periodic round, which handles no request, does not bring the store up
      * to date while a request is queued. That request may be a revocation,
@@ -694,14 +888,8 @@ static enum hf_err decide_after_read(struct policy *policy,
      * the head record would name the arbiter as the author, and not the
      * request's sender.
      */
-    if (document == &policy->next ||
-        (is_store_behind(policy) && (request || !policy->waiting.first))) {
-        err = encode_document(policy, document, error);
-        if (err)
-            return err;
-        if (!is_dry)
-            return write_policy(policy, document, error);
-    }
+    if (request || !policy->waiting.first)
+        return append_revocations(policy, error);
     finish_round(policy, NULL);
     return HF_ERR_OK;
 }
@@ -716,10 +904,10 @@ static uint64_t hash_of(const struct hf_action_result *found)
 }
 
 /*
- * Decode the stored policy from the records that were read, and merge its
- * revocations into the current policy. On etcd, also put the stored rules into
- * force if they are newer than the current rules. The first record is the head,
- * because its path sorts first.
+ * Decode the stored policy from the records that were read, and import its
+ * revocations. On etcd, also put the stored rules into force if they are newer
+ * than the current rules. The first record is the head, because its path sorts
+ * first.
  */
 static enum hf_err handle_parts(struct policy *policy,
                                 const struct hf_action_result *found,
@@ -738,11 +926,7 @@ static enum hf_err handle_parts(struct policy *policy,
                                     "new; see arbiter(8)");
     policy_document_clear(&policy->stored);
     policy->stored = stored;
-    /* Set the hash to a value that matches no head record. If we fail below,
-     * the next round then reads all parts again. */
-    policy->head_hash = 1;
-    if (merge_revocations(policy, stored.revocations, stored.revocation_count,
-                          error))
+    if (import_revocations(policy, &stored, error))
         return error->code;
     if (policy->context->is_on_etcd && stored.at_ms > policy->current.at_ms) {
         if (policy_document_decode(&policy->text, &copy, error))
@@ -759,26 +943,61 @@ static enum hf_err handle_parts(struct policy *policy,
         policy->current.version = stored.version + 1;
         policy->is_unsaved = true;
     }
-    policy->head_hash = hash_of(found);
+    /* If the head has changed meanwhile, the log may have too. */
+    if (hash_of(found) == policy->new_head_hash)
+        policy->head_hash = policy->new_head_hash;
+    return HF_ERR_OK;
+}
+
+static enum hf_err handle_head(struct policy *policy,
+                               const struct hf_action_result *found,
+                               struct hf_error *error)
+{
+    /* A write is conditional on this revision, so it fails if anything changes
+     * during the reads that follow. */
+    policy->identity = policy->request.identity;
+    policy->head_revision = found->record_count ? found->records->changed : 0;
+    policy->new_head_hash = hash_of(found);
+    if (policy->new_head_hash == policy->head_hash)
+        return store_revocations(policy, error);
+    policy->head_hash = HEAD_UNREAD;
+    read_revocations(policy);
+    return HF_ERR_OK;
+}
+
+/* The revocations are read before the rules, because a new arbiter begins to
+ * grant as soon as it has rules. */
+static enum hf_err handle_revocations(struct policy *policy,
+                                      const struct hf_action_result *found,
+                                      struct hf_error *error)
+{
+    bool has_more;
+
+    if (revocations_handle_read(policy->revocations, found, &has_more, error))
+        return error->code;
+    if (has_more)
+        read_revocations(policy);
+    else
+        read_parts(policy);
     return HF_ERR_OK;
 }
 
 static enum hf_err handle_answer(struct policy *policy, struct hf_error *error)
 {
     const struct hf_store_request *answer = &policy->request;
-    const struct hf_action_result *found = policy->branch.results;
+    const struct hf_action_result *found = policy->branches[0].results;
 
     if (answer->outcome == HF_OUTCOME_FAILED ||
         answer->outcome == HF_OUTCOME_UNKNOWN) {
         *error = answer->error;
-        if (policy->stage != POLICY_WRITE)
+        if (policy->stage != POLICY_WRITE && policy->stage != POLICY_APPEND)
             return hf_error_wrap(error, "cannot read the policy");
         if (answer->outcome == HF_OUTCOME_FAILED)
             return hf_error_wrap(error, "cannot write the policy");
         return hf_error_wrap(error, "the policy may or may not have been "
                                     "written, so run this again");
     }
-    if (answer->outcome == HF_OUTCOME_REFUSED || !policy->branch.held) {
+    if (answer->outcome == HF_OUTCOME_REFUSED || !policy->branches[0].held) {
         /* Another writer was faster, so start the round again. */
         read_head(policy);
         return HF_ERR_OK;
@@ -789,20 +1008,17 @@ static enum hf_err handle_answer(struct policy *policy, struct hf_error *error)
         finish_round(policy, NULL);
         return HF_ERR_OK;
     }
-    policy->identity = answer->identity;
-    policy->head_revision = found->record_count ? found->records->changed : 0;
-    if (policy->stage == POLICY_HEAD && hash_of(found) != policy->head_hash) {
-        policy->actions[0] =
-            (struct hf_action){.kind = HF_DO_RANGE,
-                               .key = hf_bytes_of(HF_POLICY_PATH),
-                               .value = hf_bytes_of(""),
-                               .limit = POLICY_PARTS_MAX + 1};
-        send_txn(policy, POLICY_PARTS, 1);
+    if (policy->stage == POLICY_APPEND) {
+        read_head(policy);
         return HF_ERR_OK;
     }
-    if (policy->stage == POLICY_PARTS && handle_parts(policy, found, error))
+    if (policy->stage == POLICY_HEAD)
+        return handle_head(policy, found, error);
+    if (policy->stage == POLICY_REVOCATIONS)
+        return handle_revocations(policy, found, error);
+    if (handle_parts(policy, found, error))
         return error->code;
-    return decide_after_read(policy, error);
+    return store_revocations(policy, error);
 }
 
 /* Check the shards for a new stamp. A stamp means that a new policy has been
@@ -843,8 +1059,7 @@ struct hf_time policy_tick(struct policy *policy)
         finish_round(policy, &error);
     if (policy->stage == POLICY_ANNOUNCE)
         continue_announcement(policy);
-    if (policy->is_unsaved || policy->is_saving)
-        save_state_file(policy, !policy->context->is_on_etcd);
+    save_files(policy, !policy->context->is_on_etcd);
     if (policy->stage != POLICY_IDLE)
         return HF_TIME_NEVER; /* the store's answer will wake the loop */
     due = hf_time_add(policy->began_at, ROUND_EVERY);
@@ -866,7 +1081,7 @@ void policy_close(struct policy *policy)
      * store. An arbiter that failed to start must not overwrite the state file,
      * which another, running arbiter may be using. */
     if (policy->began_at.ns)
-        save_state_file(policy, true);
+        save_files(policy, true);
     announcement_free(policy->announcement);
     hf_request_clear(&policy->reload);
     hf_store_request_clear(&policy->request);
@@ -875,8 +1090,10 @@ void policy_close(struct policy *policy)
     policy_document_clear(&policy->next);
     hf_buf_clear(&policy->text);
     hf_buf_clear(&policy->head);
-    if (policy->file)
-        policy->file->ops->close(policy->file);
+    close_file(policy->file);
+    close_file(policy->revocations_file);
+    revocations_free(policy->revocations);
+    free(policy->imported);
     free(policy);
 }
 
@@ -899,9 +1116,10 @@ static enum hf_err handle_revoke(struct policy *policy,
     snprintf(revocation->by, sizeof(revocation->by), "%s",
              request->caller.identity);
     revocation->at_ms = policy->context->wall.ns / 1000000;
+    cover_enrollment(policy, revocation);
     if (request->in.policy.dry_run)
         return HF_ERR_OK;
-    if (merge_revocations(policy, revocation, 1, &request->error))
+    if (add_revocation(policy, revocation, &request->error))
         return request->error.code;
     context_log(policy->context, ARBITER_NOTICE, "%s has revoked %s",
                 revocation->by, identity);
@@ -926,6 +1144,26 @@ bool policy_take(struct policy *policy, struct hf_request *request,
         return false;
     hf_request_push(&policy->waiting, request);
     return true;
+}
+
+void policy_revoke_earlier(struct policy *policy, struct hf_request *request)
+{
+    const struct hf_host *host = &request->out.enrollment.host;
+    struct hf_revocation revocation = {.at_ms = host->issued_ms - 1,
+                                       .is_replacement = true};
+
+    snprintf(revocation.identity, HF_IDENTITY_SIZE, "cert:%s", host->name);
+    if (request->kind == HF_REQUEST_HOST_ENROLL)
+        snprintf(revocation.by, HF_IDENTITY_SIZE, "join token %s", host->token);
+    else
+        snprintf(revocation.by, HF_IDENTITY_SIZE, "%s",
+                 request->caller.identity);
+    if (add_revocation(policy, &revocation, &request->error)) {
+        request->answer = HF_ANSWER_FAILED;
+        hf_request_push(&policy->answered, request);
+    } else {
+        hf_request_push(&policy->waiting, request);
+    }
 }
 
 struct hf_request *policy_next_done(struct policy *policy, bool *goes_on)

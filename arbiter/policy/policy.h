@@ -11,13 +11,14 @@
 
 #include "arbiter/platform/context.h"
 #include "arbiter/policy/document.h"
+#include "arbiter/policy/revocations.h"
 #include "arbiter/shard/shard.h"
 #include "base/durable_file.h"
 #include "service/classes.h"
 
 struct policy;
 
-/* The files that hold the arbiter's local copy of the policy. Either may be
+/* The files that hold the arbiter's local copy of the policy. Each may be
  * NULL. */
 struct policy_files {
     struct hf_durable_file *state;
@@ -25,15 +26,18 @@ struct policy_files {
      * before it moved to etcd. This copy is read only if `state` does not
      * exist, and only its revocations stay in force. */
     struct hf_durable_file *former;
+    /* The same two files for the revocations. */
+    struct hf_durable_file *revocations;
+    struct hf_durable_file *former_revocations;
 };
 
-/* Close those of the two files that are not NULL. */
+/* Close those of the files that are not NULL. */
 void policy_files_close(const struct policy_files *files);
 
 /*
  * Read the state file. If the arbiter has its own database, or has no saved
  * classes, read the class files too. The shards need not be open yet. The
- * policy takes ownership of both `files`. `context` and `shards` must outlive
+ * policy takes ownership of the `files`. `context` and `shards` must outlive
  * it. Call policy_close on *policy even after an error. Errors: CONFIG,
  * DAMAGED, DENIED, NOMEM.
  */
@@ -69,6 +73,8 @@ const struct hf_classes *policy_classes(const struct policy *policy);
 const struct arbiter_access *
 policy_access(const struct arbiter_context *context,
               const struct policy_document *document);
+/* Return the revocations that are in force; valid until policy_close. */
+const struct revocations *policy_revocations(const struct policy *policy);
 /* Return the shard (one of the arbiter's stores) that holds the policy. */
 const struct shard *policy_home(const struct policy *policy);
 /* Return the longest TTL that a running job may have, under the current policy
@@ -99,6 +105,13 @@ bool policy_take_new_revocations(struct policy *policy);
  */
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard);
+/*
+ * Take over a HOST_ENROLL or HOST_RECORD that has recorded a new enrollment,
+ * and revoke all certificates of that name that began before the new one.
+ * policy_next_done returns the request when the revocation is stored, or with
+ * the answer FAILED.
+ */
+void policy_revoke_earlier(struct policy *policy, struct hf_request *request);
 /* Return the next request that the policy has finished with, or NULL. If
  * *goes_on is false, the request contains its answer. If it is true, the caller
  * must now submit the request to its shard. */

@@ -111,8 +111,8 @@ static void count_and_log(struct replier *replier,
         log_freeze(replier, request);
     if (!replier->context->options->is_verbose)
         return;
-    if (identity_authenticate(replier->context, policy_current(replier->policy),
-                              exchange, who, &ignored))
+    if (identity_authenticate(replier->context, replier->policy, exchange, who,
+                              &ignored))
         memcpy(who, "nobody", sizeof("nobody"));
     counters_name_kind(kind, name);
     if (request)

@@ -4,8 +4,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,7 +22,21 @@
 #include "base/utc.h"
 #include "client/call.h"
 
-enum { FILE_MAX = 65536 };
+enum { FILE_MAX = 65536, FILE_NAME_SIZE = 128, ATTEMPTS_MAX = 3 };
+
+struct enrollment {
+    const struct arbiter_options *options;
+    const char *host;
+    char yaml_path[FILE_NAME_SIZE];
+    char pem_path[FILE_NAME_SIZE];
+    struct hf_buf yaml;
+    struct hf_buf pem;
+    bool had_pem; /* the credentials existed before the command */
+    struct hf_host record;
+    /* Why no arbiter was ready to register the host; the code is OK if one was.
+     */
+    struct hf_error unregistered;
+};
 
 /* ---- the files ----------------------------------------------------------- */
 
@@ -43,15 +59,13 @@ static enum hf_err add_settings(const struct arbiter_options *options,
     return err;
 }
 
-/* Write the file, unless it already exists. */
+/* Write a new file. Fails if the file exists. */
 static enum hf_err write_file(const char *path, const struct hf_buf *text,
                               mode_t mode, struct hf_error *error)
 {
-    int errnum = 0;
-
-    if (access(path, F_OK) != 0)
-        errnum = hf_file_write(AT_FDCWD, path, text, mode,
+    int errnum = hf_file_write(AT_FDCWD, path, text, mode,
                                HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
+
     return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                        "cannot write %s", path)
                   : HF_ERR_OK;
@@ -116,25 +130,31 @@ static enum hf_err ensure_credentials(const struct arbiter_options *options,
 
 /* ---- the command --------------------------------------------------------- */
 
-/* Register the host with the running arbiter, so that no other machine can
- * enroll itself under the same name with a join token. */
-static enum hf_err record_host(const struct arbiter_options *options,
-                               const struct hf_host *host,
+/*
+ * Register the host with the running arbiter, which revokes the earlier
+ * certificates of its name. Hosts may be enrolled before the arbiter has been
+ * started or its cluster initialized, so those two cases only give a warning.
+ * The error DENIED means that the arbiter does not accept the certificate.
+ */
+static enum hf_err record_host(struct enrollment *enrollment,
                                struct hf_error *error)
 {
     struct hf_request request = {.kind = HF_REQUEST_HOST_RECORD};
     struct hf_transport *transport;
     struct hf_sys sys;
-    enum hf_err err;
 
-    request.in.enrollment.host = *host;
+    request.in.enrollment.host = enrollment->record;
     hf_sys_init_real(&sys);
-    if (arbiter_connect(options, &sys, &transport, error))
-        return error->code;
-    err = hf_call(&sys, transport, &request, error);
-    transport->ops->close(transport);
-    hf_request_clear(&request);
-    return err;
+    if (!arbiter_connect(enrollment->options, &sys, &transport, error)) {
+        enum hf_err err = hf_call(&sys, transport, &request, error);
+
+        transport->ops->close(transport);
+        hf_request_clear(&request);
+        if (err != HF_ERR_SEALED)
+            return err;
+    }
+    enrollment->unregistered = *error;
+    return HF_ERR_OK;
 }
 
 static enum hf_err check_arguments(const struct arbiter_options *options,
@@ -157,57 +177,138 @@ static enum hf_err check_arguments(const struct arbiter_options *options,
     return arbiter_check_listen(options, error);
 }
 
-static enum hf_err write_files(const struct arbiter_options *options,
-                               const char *host, struct hf_buf *yaml,
-                               struct hf_buf *pem, struct hf_host *record,
-                               struct hf_error *error)
+static enum hf_err read_existing(struct enrollment *enrollment,
+                                 struct hf_error *error)
 {
-    char yaml_path[128], pem_path[128];
-    int errnum;
+    int errnum = hf_file_read(AT_FDCWD, enrollment->pem_path, &enrollment->pem);
 
-    (void)snprintf(yaml_path, sizeof(yaml_path), "%s.yaml", host);
-    (void)snprintf(pem_path, sizeof(pem_path), "%s.pem", host);
-    errnum = hf_file_read(AT_FDCWD, pem_path, pem);
-    if (!errnum && !pem->size)
+    if (!errnum && !enrollment->pem.size)
         errnum = ENODATA;
     if (errnum && errnum != ENOENT)
         return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
-                                  "cannot read %s", pem_path);
-    if (add_settings(options, host, yaml, error) ||
-        ensure_credentials(options, host, pem, record, error) ||
-        write_file(pem_path, pem, 0600, error) ||
-        write_file(yaml_path, yaml, 0644, error))
-        return error->code;
+                                  "cannot read %s", enrollment->pem_path);
+    enrollment->had_pem = !errnum;
+    return HF_ERR_OK;
+}
+
+/* The files are written first, so that no certificate is revoked unless its
+ * successor is on disk. */
+static enum hf_err write_and_record(struct enrollment *enrollment,
+                                    struct hf_error *error)
+{
+    for (int attempt = 1;; attempt++) {
+        if (ensure_credentials(enrollment->options, enrollment->host,
+                               &enrollment->pem, &enrollment->record, error) ||
+            (!enrollment->had_pem &&
+             write_file(enrollment->pem_path, &enrollment->pem, 0600, error)) ||
+            (access(enrollment->yaml_path, F_OK) != 0 &&
+             write_file(enrollment->yaml_path, &enrollment->yaml, 0644, error)))
+            return error->code;
+        if (!record_host(enrollment, error))
+            return HF_ERR_OK;
+        if (error->code != HF_ERR_DENIED)
+            return hf_error_wrap(error,
+                                 "%s is not registered yet, so run this again",
+                                 enrollment->pem_path);
+        if (enrollment->had_pem)
+            return hf_error_wrap(error, "move %s away to make a new one",
+                                 enrollment->pem_path);
+        /* The name may have been enrolled or revoked in this very second. A
+         * certificate of the next second can be told from the earlier ones. */
+        (void)unlink(enrollment->pem_path);
+        hf_tls_pem_clear(&enrollment->pem);
+        hf_buf_init(&enrollment->pem, FILE_MAX);
+        if (attempt == ATTEMPTS_MAX)
+            return error->code;
+        (void)poll(NULL, 0, 1000);
+    }
+}
+
+static void print_result(const struct enrollment *enrollment)
+{
+    const char *host = enrollment->host;
+    const char *pem_path = enrollment->pem_path;
+
     printf("%s: copy it to %s as /etc/holdfast/holdfast.yaml, unless that "
            "names %s already\n"
            "%s: copy it to %s as /etc/holdfast/%s; secret, and valid until "
            "%.10s%s\n",
-           yaml_path, host, pem_path, pem_path, host, pem_path,
-           hf_utc_print_ms(record->expires_ms, 0).text,
-           errnum ? "" : "; it existed already");
+           enrollment->yaml_path, host, pem_path, pem_path, host, pem_path,
+           hf_utc_print_ms(enrollment->record.expires_ms, 0).text,
+           enrollment->had_pem ? "; it existed already" : "");
     (void)fflush(stdout);
-    return HF_ERR_OK;
+    if (enrollment->unregistered.code)
+        arbiter_log(
+            ARBITER_WARNING,
+            "%s is not in the list of hosts, so its earlier certificates "
+            "stay valid, and a join token could get its name; run this "
+            "again when the arbiter is ready (%s)",
+            enrollment->host, enrollment->unregistered.text);
+}
+
+/* Print the host's present enrollment, if the arbiter has a record of one. */
+static enum hf_err print_present(const struct enrollment *enrollment,
+                                 struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_HOST_LIST};
+    const struct hf_enrollment_out *page = &list.out.enrollment;
+    struct hf_transport *transport;
+    enum hf_err err = HF_ERR_OK;
+    struct hf_sys sys;
+
+    hf_sys_init_real(&sys);
+    if (arbiter_connect(enrollment->options, &sys, &transport, error))
+        return error->code;
+    for (bool more = true; more; hf_request_clear(&list)) {
+        err = hf_call(&sys, transport, &list, error);
+        for (size_t i = 0; !err && i < page->host_count; i++) {
+            const struct hf_host *host = &page->hosts[i];
+
+            memcpy(list.in.enrollment.after, host->name, HF_HOST_NAME_SIZE);
+            if (strcasecmp(host->name, enrollment->host) == 0)
+                printf("%s has a certificate of %s, which is %s\n", host->name,
+                       hf_utc_print_ms(host->issued_ms, 0).text,
+                       hf_enrollment_state_names[host->state]);
+        }
+        more = !err && page->more;
+    }
+    transport->ops->close(transport);
+    return err;
+}
+
+static void print_plan(const struct enrollment *enrollment)
+{
+    struct hf_error error;
+
+    if (print_present(enrollment, &error))
+        arbiter_log(ARBITER_WARNING, "cannot tell whether %s is enrolled: %s",
+                    enrollment->host, error.text);
+    printf("would %s %s, and revoke all earlier certificates of %s\n",
+           enrollment->had_pem ? "check and register" : "write",
+           enrollment->pem_path, enrollment->host);
 }
 
 enum hf_err arbiter_enroll(const struct arbiter_options *options,
                            const char *host, struct hf_error *error)
 {
-    struct hf_buf yaml = HF_BUF_INIT(FILE_MAX);
-    struct hf_buf pem = HF_BUF_INIT(FILE_MAX);
-    struct hf_host record = {.issued_ms = 0};
-    enum hf_err err = check_arguments(options, host, error);
+    struct enrollment enrollment = {.options = options,
+                                    .host = host,
+                                    .yaml = HF_BUF_INIT(FILE_MAX),
+                                    .pem = HF_BUF_INIT(FILE_MAX)};
+    enum hf_err err = HF_ERR_OK;
 
-    if (!err)
-        err = write_files(options, host, &yaml, &pem, &record, error);
-    /* This failure is only a warning, because hosts may be enrolled before the
-     * arbiter has ever been started. */
-    if (!err && record_host(options, &record, error))
-        arbiter_log(ARBITER_WARNING,
-                    "%s is not in the list of hosts until its first renewal, "
-                    "so a join token could get its name; run this again when "
-                    "the arbiter is ready (%s)",
-                    host, error->text);
-    hf_buf_clear(&yaml);
-    hf_tls_pem_clear(&pem);
+    (void)snprintf(enrollment.yaml_path, FILE_NAME_SIZE, "%s.yaml", host);
+    (void)snprintf(enrollment.pem_path, FILE_NAME_SIZE, "%s.pem", host);
+    if (check_arguments(options, host, error) ||
+        read_existing(&enrollment, error) ||
+        add_settings(options, host, &enrollment.yaml, error) ||
+        (!options->is_dry_run && write_and_record(&enrollment, error)))
+        err = error->code;
+    else if (options->is_dry_run)
+        print_plan(&enrollment);
+    else
+        print_result(&enrollment);
+    hf_buf_clear(&enrollment.yaml);
+    hf_tls_pem_clear(&enrollment.pem);
     return err;
 }

@@ -286,10 +286,19 @@ static const struct hf_opt join_token_options[] = {
     OPT(max_age, SPAN, .names = "ttl", .argument = "TIME",
         .summary = "Let the token expire after TIME (default: 24h).",
         .help = "How long the token is valid, up to 365d; the default is 24h.")
+    OPT(replaces, FLAG, .names = "replace",
+        .summary = "Let a reinstalled or revoked host get its name back.",
+        .help = "Allow the name even if it is in use or was revoked. Using "
+                "the token revokes all earlier certificates of that name. "
+                "The token has one use, and --names must be one exact name.")
     HF_OPT_END,
 };
 
 static const struct hf_opt enroll_options[] = {
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Show what would happen, and change nothing.",
+        .help = "Ask the arbiter whether it would accept the token and the "
+                "name, and change nothing.")
     OPT(name, TEXT, .names = "name", .argument = "NAME", .least = 1,
         .most = HF_HOST_NAME_SIZE - 1,
         .summary = "Enroll under NAME instead of the host name.",

@@ -36,6 +36,7 @@ struct lockctl_options {
     bool is_json;
     bool is_html;
     bool is_dry_run;
+    bool replaces;
     bool is_yes;
     bool is_now;
     bool is_unwitnessed;

@@ -24,6 +24,8 @@ enum {
     HF_JOIN_ID_SIZE = 13, /* 12 hexadecimal digits, and a NUL */
     HF_JOIN_LINE_SIZE = 768,
     HF_JOIN_USES_MAX = 1000000,
+    /* The built-in CA certifies no host for more days than this. */
+    HF_HOST_DAYS_MAX = 5 * 365,
     HF_CERTIFICATE_PEM_SIZE = 4096
 };
 
@@ -48,6 +50,8 @@ struct hf_join_token {
     char names[HF_HOST_NAME_SIZE];
     uint32_t uses;
     uint32_t used;
+    /* The token may enroll a name that is in use or was revoked. */
+    bool replaces;
     uint32_t epoch; /* the epoch in which the token was made */
     int64_t expires_ms;
     /* An enum hf_enrollment_state. The store has only VALID or REVOKED. The
@@ -83,6 +87,7 @@ extern const struct hf_field hf_join_token_fields[];
         HF_FIELD(struct hf_join_token, names, TEXT, ALWAYS),                   \
         HF_FIELD(struct hf_join_token, uses, U32, ALWAYS),                     \
         HF_FIELD(struct hf_join_token, used, U32, ALWAYS),                     \
+        HF_FIELD(struct hf_join_token, replaces, BOOL, OPTIONAL),              \
         HF_FIELD(struct hf_join_token, epoch, U32, ALWAYS),                    \
         HF_FIELD(struct hf_join_token, expires_ms, I64, ALWAYS),               \
         HF_FIELD_NAMES(struct hf_join_token, state, ALWAYS,                    \
@@ -100,10 +105,13 @@ struct hf_enrollment_in {
     int64_t ttl_ms;
     /* For lists: the last host name or token id of the previous page. */
     char after[HF_HOST_NAME_SIZE];
-    /* HOST_ENROLL: host.name is reserved or revoked, so no join token may
-     * enroll it. */
+    /* HOST_ENROLL and HOST_RENEW: check, but write and sign nothing. */
+    bool dry_run;
+    /* HOST_ENROLL: host.name is reserved, so no join token may enroll it. */
     bool is_name_reserved;
-    /* HOST_RENEW: when the host's name was revoked, or 0. */
+    /* HOST_ENROLL and HOST_RENEW: host.public_key can be certified. */
+    bool is_key_valid;
+    /* Up to when the certificates of host.name are revoked, or 0. */
     int64_t revoked_ms;
 };
 
@@ -123,6 +131,8 @@ struct hf_enrollment_out {
     struct hf_certificate *certificates;
     size_t certificate_count;
     struct hf_host host; /* the host's record after the request */
+    /* HOST_ENROLL and HOST_RECORD: all earlier certificates of the name end. */
+    bool replaces;
     /* JOIN_TOKEN_CREATE: the text to give to hosts; see struct hf_join_line. */
     char line[HF_JOIN_LINE_SIZE];
 };

@@ -673,6 +673,7 @@ static const struct hf_field JOIN_TOKEN_CREATE_in[] = {
     ENROLLMENT("names", token.names, TEXT),
     ENROLLMENT("uses", token.uses, U32),
     ENROLLMENT("ttl_ms", ttl_ms, I64),
+    MEMBER("replaces", in.enrollment.token.replaces, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field JOIN_TOKEN_CREATE_out[] = {
@@ -694,15 +695,20 @@ static const struct hf_field HOST_ENROLL_in[] = {
     ENROLLMENT("join_secret", secret, HEX),
     ENROLLMENT("name", host.name, TEXT),
     ENROLLMENT("public_key", host.public_key, HEX),
+    MEMBER("dry_run", in.enrollment.dry_run, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field HOST_ENROLL_out[] = {
     ENROLLMENT_LIST(certificates, certificate_count, certificate_fields),
     MEMBER("expires_ms", out.enrollment.host.expires_ms, I64, OPTIONAL),
+    MEMBER("replaces", out.enrollment.replaces, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field HOST_RENEW_in[] = {
-    ENROLLMENT("public_key", host.public_key, HEX), HF_FIELD_END};
+    ENROLLMENT("public_key", host.public_key, HEX),
+    MEMBER("dry_run", in.enrollment.dry_run, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
 #define HOST_RENEW_out HOST_ENROLL_out
 static const struct hf_field HOST_RECORD_in[] = {
     ENROLLMENT("name", host.name, TEXT),

@@ -1096,6 +1096,11 @@ struct hf_revocation {
     char identity[HF_IDENTITY_SIZE];
     char by[HF_IDENTITY_SIZE];
     int64_t at_ms; /* in ms since 1970 */
+    /* The cause is a new enrollment, whose certificate begins 1 ms later. */
+    bool is_replacement;
+    /* Only certificates of the built-in CA are concerned, so the revocation can
+     * be forgotten once all of them have expired. */
+    bool is_own_ca;
 };
 
 /*

@@ -196,6 +196,7 @@ struct enrolling {
     const struct hf_join_line *join_token;
     const char *name;
     gid_t group;
+    bool is_dry_run;
     struct hf_config config; /* the settings before the enrollment */
     struct hf_buf store;     /* the token's addresses, as a value for "store" */
     struct hf_buf key;
@@ -256,9 +257,17 @@ static enum hf_err ensure_key(struct enrolling *enrolling,
     if (errnum && errnum != ENOENT)
         return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
                                   "cannot read %s", path);
+    /* A command that was killed at its very end leaves the key that is in use.
+     * That key may have been stolen since, so it must not be enrolled again. */
+    if (!errnum && enrolling->key.size && enrolling->config.certificate &&
+        hf_is_key_of(enrolling->config.certificate, enrolling->key.data)) {
+        hf_buf_reset(&enrolling->key);
+        errnum = ENOENT;
+    }
     if (errnum && !make_key(&enrolling->key))
         return hf_error_set(error, HF_ERR_NOMEM, "cannot make a key");
-    if (errnum && replace_file(path, &enrolling->key, private, error))
+    if (errnum && !enrolling->is_dry_run &&
+        replace_file(path, &enrolling->key, private, error))
         return error->code;
     if (!enrolling->key.size ||
         !read_public_key(enrolling->key.data,
@@ -294,6 +303,7 @@ static enum hf_err request_certificate(struct enrolling *enrolling,
         hf_config_clear(&trust);
         return error->code;
     }
+    in->dry_run = enrolling->is_dry_run;
     memcpy(in->secret, enrolling->join_token->secret, sizeof(in->secret));
     snprintf(in->host.name, sizeof(in->host.name), "%s", enrolling->name);
     err = hf_call(enrolling->sys, transport, &enrolling->request, error);
@@ -337,43 +347,92 @@ static enum hf_err enroll_anew(struct enrolling *enrolling,
 
     snprintf(enrolling->key_path, sizeof(enrolling->key_path), "%s.key",
              result->path);
-    hf_store_of_addresses(enrolling->join_token->addresses, &enrolling->store);
-    if (enrolling->store.failed)
-        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     if ((!has_settings && compose_settings(enrolling, &settings, error)) ||
-        ensure_key(enrolling, error) || request_certificate(enrolling, error) ||
-        write_credentials(&enrolling->request.out.enrollment,
-                          enrolling->key.data, secret, result, error) ||
-        (!has_settings &&
-         replace_file(hf_config_file(), &settings,
-                      access_of(hf_config_file(), public), error)))
+        ensure_key(enrolling, error) || request_certificate(enrolling, error))
+        err = error->code;
+    else if (enrolling->is_dry_run)
+        result->has_changed = true;
+    else if (write_credentials(&enrolling->request.out.enrollment,
+                               enrolling->key.data, secret, result, error) ||
+             (!has_settings &&
+              replace_file(hf_config_file(), &settings,
+                           access_of(hf_config_file(), public), error)))
         err = error->code;
     else
         (void)unlink(enrolling->key_path);
+    result->replaces = !err && enrolling->request.out.enrollment.replaces;
     hf_buf_clear(&settings);
     return err;
 }
 
+/* Ask whether the arbiter still accepts the host's credentials, by requesting a
+ * renewal. The error is DENIED if it does not. */
+static enum hf_err check_credentials(const struct enrolling *enrolling,
+                                     struct hf_error *error)
+{
+    const struct hf_open_options options = {.store = enrolling->store.data};
+    struct hf_request request = {.kind = HF_REQUEST_HOST_RENEW,
+                                 .in.enrollment.dry_run =
+                                     enrolling->is_dry_run};
+    struct hf_transport *transport;
+    enum hf_err err;
+
+    if (!read_public_key(enrolling->config.key,
+                         request.in.enrollment.host.public_key))
+        return hf_error_set(error, HF_ERR_DENIED, "the key is not for P-256");
+    if (hf_remote_open(enrolling->sys, &options, &transport, error))
+        return error->code;
+    err = hf_call(enrolling->sys, transport, &request, error);
+    transport->ops->close(transport);
+    hf_request_clear(&request);
+    return err;
+}
+
+/*
+ * Enroll a host that has an unexpired certificate. Only the arbiter knows
+ * whether that certificate still counts, and whether the token is meant to
+ * replace it. If it counts, a refusal of the token is no error.
+ */
+static enum hf_err enroll_again(struct enrolling *enrolling,
+                                struct hf_enrolled *result,
+                                struct hf_error *error)
+{
+    const struct hf_request *request = &enrolling->request;
+    enum hf_err err = check_credentials(enrolling, error);
+    bool is_accepted = !err;
+
+    if (err && err != HF_ERR_DENIED)
+        return err;
+    err = enroll_anew(enrolling, result, error);
+    if (!is_accepted || request->answer != HF_ANSWER_FAILED ||
+        request->error.code != HF_ERR_DENIED)
+        return err;
+    if (!enrolling->is_dry_run)
+        (void)unlink(enrolling->key_path);
+    return HF_ERR_OK;
+}
+
 enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *join_token,
-                      const char *name, gid_t group, struct hf_enrolled *result,
-                      struct hf_error *error)
+                      const char *name, gid_t group, bool is_dry_run,
+                      struct hf_enrolled *result, struct hf_error *error)
 {
     struct enrolling enrolling = {
         .sys = sys,
         .join_token = join_token,
         .name = name,
         .group = group,
+        .is_dry_run = is_dry_run,
         .store = HF_BUF_INIT(FILE_MAX),
         .key = HF_BUF_INIT(FILE_MAX),
         .request = {.kind = HF_REQUEST_HOST_ENROLL},
     };
     char file[HF_HOST_NAME_SIZE + sizeof(".pem")];
-    int folder = lock_folder(error);
+    int folder = is_dry_run ? -1 : lock_folder(error);
     bool is_enrolled = false;
     enum hf_err err = HF_ERR_OK;
     struct stat about;
 
-    if (folder < 0)
+    if (folder < 0 && !is_dry_run)
         return error->code;
     snprintf(file, sizeof(file), "%s.pem", name);
     if (lstat(hf_config_file(), &about) == 0 || errno != ENOENT)
@@ -385,13 +444,19 @@ enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *join_token,
         hf_config_file(),
         enrolling.config.credentials ? enrolling.config.credentials : file,
         result->path);
-    if (!err && !is_enrolled)
+    hf_store_of_addresses(join_token->addresses, &enrolling.store);
+    if (!err && enrolling.store.failed)
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    if (!err && is_enrolled)
+        err = enroll_again(&enrolling, result, error);
+    else if (!err)
         err = enroll_anew(&enrolling, result, error);
     hf_request_clear(&enrolling.request);
     clear_secret(&enrolling.key);
     hf_buf_clear(&enrolling.store);
     hf_config_clear(&enrolling.config);
-    (void)close(folder);
+    if (folder >= 0)
+        (void)close(folder);
     return err;
 }
 

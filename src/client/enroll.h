@@ -13,23 +13,25 @@
 #include "client/config.h"
 
 struct hf_enrolled {
-    bool has_changed;   /* a file was written */
+    bool has_changed;   /* a file was written, or would be in a dry run */
+    bool replaces;      /* the earlier certificates of the name are revoked */
     int64_t expires_ms; /* when the certificate expires, or 0 if unknown */
     char path[HF_CREDENTIALS_PATH_SIZE]; /* the credentials file, or "" */
 };
 
 /*
  * Enroll this host under `name`. The credentials are made readable for `group`,
- * or only for their owner if `group` is (gid_t)-1. If the host already has
- * valid credentials with that name from the token's CA, nothing is sent or
- * changed. After an error, a second call continues with the same private key.
+ * or only for their owner if `group` is (gid_t)-1. If the arbiter accepts the
+ * credentials that the host already has, nothing is changed, unless the token
+ * was made to replace them. A dry run changes nothing here or in the store.
+ * After an error, a second call continues with the same private key.
  * Errors: CONFIG (the host is already configured differently), DENIED (the
  * token or the name was refused, or the server does not have the token's CA),
  * USAGE, UNAVAILABLE, NOMEM.
  */
 enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *join_token,
-                      const char *name, gid_t group, struct hf_enrolled *result,
-                      struct hf_error *error);
+                      const char *name, gid_t group, bool is_dry_run,
+                      struct hf_enrolled *result, struct hf_error *error);
 /*
  * Get a new certificate, and update the file that the setting `credentials`
  * names. The file keeps its key, owner and mode. This succeeds without a change

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/utc.h"
 #include "core/action.h"
@@ -55,6 +56,7 @@ struct change {
     bool has_host;
     bool writes_token;
     bool writes_host;
+    bool replaces; /* see struct hf_enrollment_out */
     /* The description for the audit trail; "" if the change is not recorded
      * there. */
     char action[HF_NOTE_SIZE];
@@ -138,9 +140,9 @@ static void create_token(const struct hf_op *op, struct change *change)
     change->token.expires_ms = now_ms(op) + in->ttl_ms;
     change->writes_token = true;
     snprintf(change->action, sizeof(change->action),
-             "join token %s: made for %s, uses %u, until %s", in->token.id,
-             in->token.names, in->token.uses,
-             hf_utc_print_ms(change->token.expires_ms, 0).text);
+             "join token %s: made %s %s, uses %u, until %s", in->token.id,
+             in->token.replaces ? "to replace" : "for", in->token.names,
+             in->token.uses, hf_utc_print_ms(change->token.expires_ms, 0).text);
 }
 
 static enum hf_err revoke_token(const struct hf_op *op, struct change *change,
@@ -182,6 +184,56 @@ static void put_host(struct change *change, const struct hf_host *host,
 }
 
 /*
+ * Return the time after which the certificate of a new enrollment must begin.
+ * Only their start tells the certificates of one name apart, so a new one must
+ * be later than the recorded one, and than those that are revoked.
+ */
+static int64_t taken_until_ms(const struct hf_op *op,
+                              const struct change *change)
+{
+    return MAX(change->host.issued_ms, op->request->in.enrollment.revoked_ms);
+}
+
+static enum hf_err check_key(const struct hf_op *op, struct hf_error *error)
+{
+    if (op->request->in.enrollment.is_key_valid)
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_USAGE,
+                        "the public key is not a point on the curve P-256");
+}
+
+/* Give the name to the host, if the join token allows that. */
+static enum hf_err take_name(const struct hf_op *op, struct change *change,
+                             struct hf_error *error)
+{
+    const struct hf_enrollment_in *in = &op->request->in.enrollment;
+    struct hf_host host = in->host;
+
+    if (change->token.replaces) {
+        /* Do not backdate the certificate, because it must also be later than
+         * certificates of which the store has no record. */
+        host.issued_ms = now_ms(op) / 1000 * 1000;
+        /* Clients retry after this error, and a second is normally enough. */
+        if (host.issued_ms <= taken_until_ms(op, change))
+            return hf_error_set(
+                error, HF_ERR_OVERLOADED,
+                "%s was enrolled or revoked at %s; try again after that time, "
+                "or check the clocks of the servers",
+                host.name, hf_utc_print_ms(taken_until_ms(op, change), 0).text);
+    } else if (has_valid_host(op, change) || in->revoked_ms) {
+        return hf_error_set(
+            error, HF_ERR_DENIED,
+            "the name %s is taken or revoked; choose another with --name, or "
+            "use a token from lockctl join-token create --replace --names=%s",
+            host.name, host.name);
+    }
+    change->token.used++;
+    change->writes_token = true;
+    put_host(change, &host, "enrolled with the join token ");
+    return HF_ERR_OK;
+}
+
+/*
  * Decide on HOST_ENROLL. The secret is checked first, so that a client without
  * it learns nothing about tokens or host names.
  */
@@ -192,13 +244,21 @@ static enum hf_err enroll(const struct hf_op *op, struct change *change,
     struct hf_join_token *token = &change->token;
     enum hf_enrollment_state state = token_state(op, token);
     bool is_repeat =
-        is_same_host(change, &in->host) && has_valid_host(op, change);
+        is_same_host(change, &in->host) && has_valid_host(op, change) &&
+        (!token->replaces || strcmp(change->host.token, token->id) == 0);
 
     if (!change->has_token ||
         memcmp(token->hash, in->token.hash, sizeof(token->hash)) != 0)
         return hf_error_set(error, HF_ERR_DENIED,
                             "the arbiter does not know this join token; make "
                             "one with lockctl join-token create");
+    if (is_same_host(change, &in->host) &&
+        change->host.issued_ms <= in->revoked_ms)
+        return hf_error_set(
+            error, HF_ERR_DENIED,
+            "%s was revoked with this key; remove %s.pem.key, and use a token "
+            "from lockctl join-token create --replace",
+            in->host.name, in->host.name);
     if (state != HF_ENROLLMENT_VALID &&
         !(state == HF_ENROLLMENT_USED_UP && is_repeat))
         return hf_error_set(error, HF_ERR_DENIED,
@@ -210,17 +270,15 @@ static enum hf_err enroll(const struct hf_op *op, struct change *change,
                             "the join token %s is for %s, not for %s; choose "
                             "another name with --name",
                             token->id, token->names, in->host.name);
-    if (in->is_name_reserved || (has_valid_host(op, change) && !is_repeat))
+    if (in->is_name_reserved)
         return hf_error_set(error, HF_ERR_DENIED,
-                            "the name %s is taken, revoked or reserved; choose "
-                            "another with --name, or use arbiter enroll",
+                            "the name %s is reserved; choose another with "
+                            "--name, or use arbiter enroll",
                             in->host.name);
-    if (is_repeat)
-        return HF_ERR_OK;
-    token->used++;
-    change->writes_token = true;
-    put_host(change, &in->host, "enrolled with the join token ");
-    return HF_ERR_OK;
+    if (check_key(op, error))
+        return error->code;
+    change->replaces = token->replaces;
+    return is_repeat ? HF_ERR_OK : take_name(op, change, error);
 }
 
 /*
@@ -232,6 +290,8 @@ static enum hf_err renew(const struct hf_op *op, struct change *change,
 {
     const struct hf_host *host = &op->request->in.enrollment.host;
 
+    if (check_key(op, error))
+        return error->code;
     if (!has_valid_host(op, change)) {
         put_host(change, host, "recorded at its renewal");
         return HF_ERR_OK;
@@ -251,16 +311,23 @@ static enum hf_err renew(const struct hf_op *op, struct change *change,
     return HF_ERR_OK;
 }
 
-static void record_host(const struct hf_op *op, struct change *change)
+/* Decide on HOST_RECORD, for a certificate that has already been issued. */
+static enum hf_err record_host(const struct hf_op *op, struct change *change,
+                               struct hf_error *error)
 {
     const struct hf_host *host = &op->request->in.enrollment.host;
 
-    /* Never replace the record of a newer certificate with that of an older
-     * one. */
-    if (is_same_host(change, host) ||
-        (change->has_host && change->host.issued_ms > host->issued_ms))
-        return;
+    change->replaces = true;
+    if (is_same_host(change, host) && has_valid_host(op, change))
+        return HF_ERR_OK;
+    if (host->issued_ms <= taken_until_ms(op, change))
+        return hf_error_set(
+            error, HF_ERR_DENIED,
+            "%s was enrolled or revoked at %s, and this certificate is not "
+            "newer",
+            host->name, hf_utc_print_ms(taken_until_ms(op, change), 0).text);
     put_host(change, host, "enrolled by hand");
+    return HF_ERR_OK;
 }
 
 static enum hf_err decide(const struct hf_op *op, struct change *change,
@@ -274,10 +341,9 @@ static enum hf_err decide(const struct hf_op *op, struct change *change,
         return enroll(op, change, error);
     if (kind == HF_REQUEST_HOST_RENEW)
         return renew(op, change, error);
-    if (kind == HF_REQUEST_JOIN_TOKEN_CREATE)
-        create_token(op, change);
-    else
-        record_host(op, change);
+    if (kind == HF_REQUEST_HOST_RECORD)
+        return record_host(op, change, error);
+    create_token(op, change);
     return HF_ERR_OK;
 }
 
@@ -451,7 +517,9 @@ static void was_read(struct hf_op *op)
         return;
     }
     op->request->out.enrollment.host = change.host;
-    if (change.writes_token || change.writes_host)
+    op->request->out.enrollment.replaces = change.replaces;
+    if ((change.writes_token || change.writes_host) &&
+        !op->request->in.enrollment.dry_run)
         write_change(op, &change);
     else
         hf_op_finish(op, HF_ANSWER_DONE);

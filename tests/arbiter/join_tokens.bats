@@ -25,6 +25,7 @@ serve() { arbiter_run --config=arbiter.yaml "$@"; }
 token() { lockctl join-token create "$@"; }
 by_hand() { arbiter enroll "$1" --config=arbiter.yaml; }
 revoke() { arbiter revoke "$1" --config=arbiter.yaml; }
+replacing() { token --replace --names="$1"; }
 token_id() { lockctl join-token ls --json | member id; }
 stranger() { curl -sk -o body -w '%{http_code}' "https://localhost:$port$1" "${@:2}"; }
 
@@ -121,7 +122,8 @@ job_ends_well() {
     by_hand WEB2
     revoke web3
     for name in web1 web2 web3 laptop ops-7 prometheus envoy s2 localhost root; do
-        exits 77 "the name $name is taken, revoked or reserved" joins thief "$line" --name=$name
+        [[ $name == web* ]] && why='taken or revoked' || why=reserved
+        exits 77 "the name $name is $why" joins thief "$line" --name=$name
         # If the join token has a wrong secret, the answer must not reveal that the name is
         # reserved.
         exits 77 'does not know' joins thief "hf1.$(printf %032d 7).${line#hf1.*.}" --name=$name
@@ -307,4 +309,177 @@ job_ends_well() {
     [ "$status" = 0 ]
     [[ $output == *'the key local/default/backup '* && $output == *'the key local/batch/'*date* ]]
     [[ $output == *'use --class=default and no --key'* && $output != *uname* ]]
+}
+
+# ---- one enrollment for each name ----
+
+@test "L45: a reinstalled host gets its name back, and its earlier certificates end" {
+    serve
+    joins old "$(token)" --name=web1
+    exits 77 'create --replace --names=web1' joins thief "$(token --names=web1)" --name=web1
+    line=$(replacing web1)
+    exits 0 'certificates of web1 would be revoked' joins web1 "$line" --dry-run
+    [ ! -e web1 ]
+    at old lockctl host renew
+    exits 0 'certificates of web1 are revoked' joins web1 "$line"
+    exits 77 'enrolled anew' at old lockctl ls
+    exits 0 'enrolled already' joins web1 "$line"
+    [ "$(ls web1 | xargs)" = 'holdfast.yaml web1.pem' ]
+    exits 77 used-up joins old "$line" --name=web1
+    at web1 lockctl host renew
+    at web1 lockrun --key=t/k -- true
+    within 30 eval 'ask GET /v1/trail | grep "cert:web1 certificates: replaced by join token"'
+}
+
+@test "L45: enrolling a revoked host either works or fails, by token and by hand" {
+    serve
+    joins web1 "$(token)"
+    by_hand web2
+    # A command that is killed at its end leaves this file. The thief has that key too.
+    openssl pkey -in web1/web1.pem | tee web1/web1.pem.key >stolen.key
+    revoke web1
+    exits 77 'taken or revoked' joins web1 "$(token)"
+    joins web1 "$(replacing web1)"
+    at web1 lockctl ls
+    [ "$(openssl pkey -in web1/web1.pem)" != "$(cat stolen.key)" ]
+    revoke web2
+    exits 77 'move web2.pem away' by_hand web2
+    rm web2.pem
+    by_hand web2
+    on web2 lockctl ls
+}
+
+@test "L45: an invalid public key takes neither the name nor a use of the token" {
+    bad_key() {
+        [ "$(stranger /v1/enrollments -d "{\"join_secret\":\"$(cut -d. -f2 <<<"$1")\",
+            \"name\":\"web1\",\"public_key\":\"04$(printf %0128d 1)\"}")" = 400 ]
+    }
+    serve
+    line=$(token)
+    bad_key "$line"
+    joins web1 "$line"
+    bad_key "$(replacing web1)"
+    at web1 lockctl host renew
+}
+
+@test "only the last enrollment of a name counts, however made and however soon" {
+    serve
+    mkdir first second
+    line=$(replacing web1)
+    (cd first && arbiter enroll WEB1 --config=../arbiter.yaml)
+    (cd second && arbiter enroll web1 --config=../arbiter.yaml)
+    exits 77 revoked on first/WEB1 lockctl ls
+    joins web1 "$line"
+    exits 77 revoked on second/web1 lockctl ls
+    exits 0 'which is valid' arbiter enroll web1 --config=arbiter.yaml --dry-run
+    [ ! -e web1.pem ]
+    at web1 lockctl ls
+    by_hand web1
+    by_hand web1
+    exits 77 revoked at web1 lockctl ls
+    on web1 lockctl host renew
+}
+
+@test "a replacement ends a certificate that is being renewed, or that was never recorded" {
+    exits 0 'earlier certificates stay valid' by_hand web1
+    issued=$(date +%s)
+    serve
+    joins web1 "$(token)"
+    cp -a web1 thief
+    while at thief lockctl host renew; do touch renewed; done >/dev/null 2>&1 3>&- &
+    thief=$!
+    within 30 eval '[ -e renewed ] && (($(date +%s) > issued))'
+    joins web1 "$(replacing web1)"
+    wait $thief
+    exits 77 revoked at thief lockctl ls
+    exits 77 revoked on web1 lockctl ls
+    at web1 lockctl host renew
+}
+
+@test "a token replaces only one host, and never a person or a server" {
+    serve
+    exits 64 'one exact name' token --replace
+    exits 64 'one exact name' replacing 'web*'
+    exits 64 'one use' token --replace --names=web1 --uses=2
+    exits 77 reserved replacing localhost
+    line=$(replacing laptop)
+    exits 77 'is for laptop' joins web1 "$line"
+    echo 'persons: {alice: [cert:Laptop]}' >>arbiter.yaml
+    lockctl policy apply
+    by_hand Laptop
+    exits 77 reserved joins laptop "$line"
+    on Laptop lockctl ls
+}
+
+@test "a replacement whose answer was lost can be repeated, but not after a later one" {
+    forget() { openssl pkey -in web1/web1.pem -out web1/web1.pem.key; rm web1/{*.yaml,*.pem}; }
+    serve
+    line=$(replacing web1)
+    joins web1 "$line"
+    forget
+    joins web1 "$line"
+    at web1 lockctl ls
+    joins later "$(replacing web1)" --name=web1
+    forget
+    exits 77 used-up joins web1 "$line"
+    at later lockctl ls
+}
+
+@test "a restore of the store does not undo a replacement" {
+    serve
+    joins old "$(token)" --name=web1
+    line=$(replacing web1)
+    arbiter_stop
+    cp state/lock.db backup
+    serve
+    joins web1 "$line"
+    arbiter_stop
+    cp backup state/lock.db
+    serve
+    exits 77 revoked at old lockctl host renew
+    exits 77 void joins old "$line" --name=web1
+    exits 77 'taken or revoked' joins thief "$(token)" --name=web1
+    at web1 lockctl host renew
+    lockctl host ls | grep -E '^web1 +valid'
+}
+
+@test "a revocation covers an enrollment that was dated by a clock that is ahead" {
+    record() {
+        answers "$1" PUT /v1/hosts "{\"name\":\"web1\",\"public_key\":\"$(printf %0130d 4)\",
+            \"issued_ms\":$(date -d "$2" +%s)000,\"expires_ms\":$(date -d '1 year' +%s)000}"
+    }
+    serve
+    record 400 tomorrow
+    record 204 '280 seconds'
+    revoke web1
+    lockctl host ls | grep -E '^web1 +revoked'
+    exits 77 'is not newer' by_hand web1
+    [ ! -e web1.pem ]
+}
+
+@test "L46: a revocation ends when no certificate of our CA can be left; others stay" {
+    printf '{"identity":"cert:%s","by":"unix:0","at_ms":%s000,"is_own_ca":%s}\n' \
+        ended "$(date -d '6 years ago' +%s)" true \
+        recent "$(date -d '5 years ago' +%s)" true \
+        foreign "$(date -d '6 years ago' +%s)" false >state/lock.db.revocations
+    serve
+    line=$(token --uses=3)
+    joins ended "$line"
+    exits 77 revoked joins recent "$line"
+    exits 77 revoked joins foreign "$line"
+    for n in 1 2 3 4; do answers 200 POST /v1/revocations '{"identity":"cert:web1"}'; done
+    ask GET /metrics | grep -x 'holdfast_revoked_identities 3'
+    grep 'cert:web1.*"is_own_ca":true' state/lock.db.revocations
+}
+
+@test "L47: a host whose certificate has expired is told so every time" {
+    serve
+    joins web1 "$(token)"
+    resign web1 -60
+    exits 77 expired at web1 lockrun --key=t/k -- true
+    for n in {1..10}; do
+        exits 2 expired at web1 lockctl doctor
+    done
+    joins web1 "$(replacing web1)"
+    at web1 lockctl ls
 }

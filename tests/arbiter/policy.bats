@@ -220,12 +220,32 @@ END
     gets 403 old /metrics
     certificate new x subjectAltName=URI:spiffe://example.org/web1
 
-    # The revocation is stored in the database and in lock.db.policy. Either copy is enough.
-    for loss in 'cp backup lock.db' 'rm lock.db.policy'; do
+    # The revocation is stored in the database and in a file. Either copy is enough.
+    for loss in 'cp backup lock.db' 'rm lock.db.policy lock.db.revocations'; do
         arbiter_stop
         $loss
         serve
         gets 403 old /v1/locks
         gets 200 new /v1/locks
     done
+}
+
+@test "the file of revocations survives a torn line and its own removal, and damage is reported" {
+    foreign_ca
+    certificate stolen web1
+    printf '{"identity":"cert:WEB1","by":"unix:0","at_ms":%s}\n{"ident' \
+        "$(date +%s%3N)" >lock.db.revocations
+    serve
+    gets 403 stolen /v1/locks
+    answers 200 POST /v1/revocations '{"identity":"cert:web2"}'
+    [ "$(grep -c '^{"identity":"cert:' lock.db.revocations)" = 2 ]
+    rm lock.db.revocations
+    answers 200 POST /v1/revocations '{"identity":"cert:web3"}'
+    [ "$(grep -c '^{"identity":"cert:' lock.db.revocations)" = 3 ]
+    # These certificates are from another CA, so their revocations never end.
+    lacks lock.db.revocations is_own_ca
+    arbiter_stop
+    echo nonsense >>lock.db.revocations
+    run timeout 60 arbiter --store="sqlite:$D/lock.db" --listen="unix:$socket"
+    [[ $output == *'lock.db.revocations is damaged'* ]]
 }

@@ -36,7 +36,7 @@ keys() { sed -n '/^authority:/,$p' "$1"; }
     ends 64 'three or five' arbiter bootstrap main a b c d e f g "${own[@]}"
     ends 64 'named twice' arbiter bootstrap main a b A "${own[@]}"
     ends 64 'not a host name' arbiter bootstrap main a b '../c;' "${own[@]}"
-    ends 64 'is for bootstrap, join and revoke' arbiter enroll web1 "${own[@]}" --dry-run
+    ends 64 'is for the commands' arbiter "${own[@]}" --dry-run
 }
 
 @test "bootstrap keeps the CA of an arbiter, so that its hosts stay enrolled" {

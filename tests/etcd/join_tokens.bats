@@ -53,3 +53,23 @@ race() {
     echo 'store_order: listed' >>web1/holdfast.yaml
     at web1 lockrun -w 30 --key=t/k -- true
 }
+
+@test "of several replacements at once, both arbiters accept the same single one" {
+    accepted_at() {
+        for n in 0 1 2 3; do
+            if at host$n lockctl ls --store="https://localhost:$1" >&2; then echo $n; fi
+        done
+    }
+    joins host0 "$(lockctl join-token create)" --name=web1
+    for n in 1 2 3; do
+        line=$(lockctl join-token create --replace --names=web1)
+        joins host$n "$(token_at "$line" "localhost:${ports[1 + n % 2]}")" --name=web1 3>&- &
+        hosts+=($!)
+    done
+    # A command fails if another has already replaced its enrollment.
+    wait "${hosts[@]}" || true
+    for port in "${ports[@]}"; do
+        within 30 eval '[[ $(accepted_at $port) == [123] ]]'
+        at "host$(accepted_at "$port")" lockctl host renew
+    done
+}

@@ -154,3 +154,47 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     within 30 answers 201 POST /v1/locks/e/n/after '{"class":"pay"}'
     gets 403 stolen /v1/locks/e/n/stolen -d '{}'
 }
+
+logged() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --print-value-only; }
+
+@test "L46: with 100,000 revocations, one more reaches all arbiters, and a policy can be applied" {
+    seq -f '{"identity":"cert:host%.0f","by":"unix:0","at_ms":1}' 100000 >one.state/revocations.jsonl
+    certificate stolen web1
+    serve one
+    # The arbiter writes them to the store, as after a restore, before it answers this.
+    within 300 answers 200 POST /v1/revocations '{"identity":"cert:host1"}'
+    first_epoch
+    revoke web1
+    echo 'hold_max: 1h' >one.classes/later.yaml
+    lockctl policy apply
+    serve new
+    within 60 answers 200 GET /v1/classes/later
+    has_metric 'holdfast_revoked_identities 100001'
+    gets 403 stolen /v1/locks
+}
+
+@test "a running arbiter writes lost revocations back, and obsolete records are deleted" {
+    serve one
+    first_epoch
+    for name in web1 web2 web2 web2 web2 web3; do
+        answers 200 POST /v1/revocations "{\"identity\":\"cert:$name\"}"
+    done
+    [ "$(logged | grep -c cert:)" = 3 ]
+    ctl del --prefix /holdfast/kv/holdfast/revocations/
+    ctl del --prefix /holdfast/kv/holdfast/policy/
+    within 30 eval '(($(logged | grep -c cert:) == 3))'
+}
+
+@test "revocations pass to and from the document in which release 0.9.0 keeps them" {
+    local path=/holdfast/kv/holdfast/policy list
+    certificate stolen web1
+    serve one
+    first_epoch
+    list="\"revocations\":[{\"identity\":\"cert:web1\",\"by\":\"unix:0\",\"at_ms\":$(date +%s%3N)}]"
+    ctl put $path/part-00 "$(ctl get $path/part-00 --print-value-only | sed "s/}\$/,$list}/")"
+    ctl put $path/head '{"version":1,"by":"unix:0","at_ms":1,"what":""}'
+    within 30 gets 403 stolen /v1/locks
+    revoke web2
+    logged | grep cert:web1
+    stored part | grep 'cert:web1.*cert:web2'
+}

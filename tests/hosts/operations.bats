@@ -138,10 +138,12 @@ has_cron_run() { runs_of job | grep .; }
     on web1 'lockctl history jobs/long | grep cert:web1'
 }
 
-@test "a revoked host is refused, until it is enrolled by hand" {
+@test "a revoked host is refused, until it is enrolled again by token or by hand" {
     guide 'Revoke a host'
     within 60 on web1 '! lockctl --store=https://s3:7420 ls'
     exits 77 revoked web1 'lockctl --store=https://s3:7420 ls'
+    guide 'Replace a host'
+    on web1 'lockctl ls'
     guide 'Enroll a host by hand'
     on web1 'lockctl host renew; lockctl ls'
 }

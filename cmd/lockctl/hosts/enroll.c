@@ -58,6 +58,10 @@ static void print_json(struct lockctl *ctl, const struct hf_enrolled *result)
     hf_json_text(&json, "credentials", result->path);
     if (result->has_changed)
         hf_json_i64(&json, "expires_ms", result->expires_ms);
+    if (result->replaces)
+        hf_json_bool(&json, "replaces", true);
+    if (ctl->options.is_dry_run)
+        hf_json_bool(&json, "dry_run", true);
     hf_json_end_line(&json);
 }
 
@@ -66,6 +70,14 @@ static void print_enrolled(struct lockctl *ctl, const char *name,
 {
     if (!result->has_changed) {
         (void)hf_buf_printf(&ctl->out, "%s is enrolled already\n", name);
+        return;
+    }
+    if (result->replaces)
+        (void)hf_buf_printf(&ctl->out,
+                            "all earlier certificates of %s %s revoked\n", name,
+                            ctl->options.is_dry_run ? "would be" : "are");
+    if (ctl->options.is_dry_run) {
+        (void)hf_buf_printf(&ctl->out, "%s would be enrolled\n", name);
         return;
     }
     (void)hf_buf_printf(&ctl->out,
@@ -105,8 +117,9 @@ static enum hf_err enroll(struct lockctl *ctl, const struct hf_join_line *token,
     enum hf_err err;
 
     shared_jobs_find(ctl, &shared);
-    err = hf_enroll(&ctl->sys, token, name, gid, result, error);
-    if (!err && result->has_changed && shared.size)
+    err = hf_enroll(&ctl->sys, token, name, gid, ctl->options.is_dry_run,
+                    result, error);
+    if (!err && result->has_changed && shared.size && !ctl->options.is_dry_run)
         warn_of_shared_jobs(shared.data);
     hf_buf_clear(&shared);
     return err;

@@ -28,6 +28,7 @@ int lockctl_join_token_create(struct lockctl *ctl)
              options->name ? options->name : "*");
     in->token.uses =
         options->count.is_given ? (uint32_t)options->count.number : 1;
+    in->token.replaces = options->replaces;
     in->ttl_ms = options->max_age.is_given
                      ? hf_span_to_ms_up(options->max_age.span)
                      : TTL_DEFAULT_MS;
@@ -108,6 +109,7 @@ static void print_tokens_json(struct lockctl *ctl,
         hf_json_text(&json, "id", token->id);
         hf_json_text(&json, "state", hf_enrollment_state_names[token->state]);
         hf_json_text(&json, "names", token->names);
+        hf_json_bool(&json, "replaces", token->replaces);
         hf_json_u64(&json, "used", token->used);
         hf_json_u64(&json, "uses", token->uses);
         hf_json_i64(&json, "expires_ms", token->expires_ms);
@@ -140,7 +142,8 @@ int lockctl_join_token_ls(struct lockctl *ctl)
 
         table_add(&table, token->id);
         table_add(&table, hf_enrollment_state_names[token->state]);
-        table_add(&table, token->names);
+        table_addf(&table, "%s%s", token->names,
+                   token->replaces ? " (replace)" : "");
         table_addf(&table, "%u/%u", token->used, token->uses);
         table_add(&table, hf_utc_print_ms(token->expires_ms, 0).text);
     }

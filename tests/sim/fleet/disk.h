@@ -12,7 +12,7 @@
 #include "base/durable_file.h"
 #include "tests/sim/fleet/world.h"
 
-enum { DISK_FILES_MAX = 3 };
+enum { DISK_FILES_MAX = 4 };
 
 struct disk {
     struct machine *machine;

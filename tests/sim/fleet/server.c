@@ -28,7 +28,7 @@
  * arbiter's state file for the policy (the rules of the lock classes). The
  * lower numbers are its state files for the etcd clusters.
  */
-enum { POLICY_FILE = CLUSTERS_MAX };
+enum { POLICY_FILE = CLUSTERS_MAX, REVOCATIONS_FILE };
 
 static struct server *server_of(struct arbiter_platform *platform)
 {
@@ -263,8 +263,10 @@ static enum hf_err add_shard(struct server *server, size_t index,
 static enum hf_err start(struct server *server, struct hf_store **stores,
                          struct hf_error *error)
 {
-    struct policy_files files = {.state =
-                                     disk_open(&server->disk, POLICY_FILE)};
+    struct policy_files files = {
+        .state = disk_open(&server->disk, POLICY_FILE),
+        .revocations = disk_open(&server->disk, REVOCATIONS_FILE),
+    };
 
     read_settings(&server->options);
     if (arbiter_node_new(&server->platform, &server->options, true, &files,
