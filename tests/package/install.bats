@@ -36,7 +36,13 @@ inside() {
         --include="$(echo "$packages"/holdfast-arbiter_*.deb)"
     cp "$HF_SRC/debian/tests/installed" "$root/tmp/"
     inside 'AUTOPKGTEST_TMP=$(mktemp -d) /tmp/installed'
-    inside 'apt-get -y purge holdfast holdfast-arbiter'
+    # L47: a purge names the keys and the data that it leaves.
+    inside 'install -D /dev/null /etc/holdfast/etcd/authority.pem'
+    run inside 'apt-get -y purge holdfast holdfast-arbiter'
+    echo "$output"
+    [[ $status = 0 && $output == *'kept /etc/holdfast/etcd, with the private keys'* ]]
+    [[ $output == *'kept /var/lib/holdfast, '* && $output != *'kept /var/lib/holdfast-etcd'* ]]
+    inside 'rm /etc/holdfast/etcd/authority.pem && rmdir /etc/holdfast/etcd /etc/holdfast'
     cd "$root"
     run find etc lib/ usr var/lib -name '*holdfast*' -o -name '*lockrun*' -o -name '*arbiter*'
     echo "$output"
