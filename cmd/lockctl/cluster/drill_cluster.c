@@ -183,14 +183,15 @@ static bool are_all_running(struct drill_cluster *cluster,
 }
 
 /*
- * Deletes two settings from the restored data. One is the shard map, which
- * assigns keys to etcd clusters that the drill does not have. The other is the
- * policy (the rules for locks), which might not allow the drill's test job.
+ * Deletes some settings from the restored data. The shard map assigns keys to
+ * etcd clusters that the drill does not have. The policy and the freezes might
+ * not allow the drill's test job.
  */
 static enum hf_err drop_settings(const struct cluster_config *config,
                                  struct hf_error *error)
 {
-    static const char *const paths[] = {"holdfast/map", HF_POLICY_PATH};
+    static const char *const paths[] = {"holdfast/map", "holdfast/freezes",
+                                        HF_POLICY_PATH};
     enum hf_err err = HF_ERR_OK;
 
     for (size_t i = 0; !err && i < sizeof(paths) / sizeof(paths[0]); i++) {
