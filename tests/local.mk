@@ -88,7 +88,7 @@ include tests/pods/local.mk
 include tests/sanitizers/local.mk
 
 SUITES += format
-suite_format = tests/quality/check-format
+suite_format = tests/quality/check-format tests/quality/check-scripts
 
 # Slow: checks of the sources, and special builds (see QUALITY in Makefile.am).
 RELEASE_SUITES += lint quality

@@ -37,10 +37,30 @@ static void check_certificates(const struct daemon *daemon,
                   daemon->expiry.count);
 }
 
+static void check_backup(const struct daemon *daemon, struct hf_health *health)
+{
+    int64_t sent = (int64_t)arbiter_stamp_time(daemon->options, "backup");
+    int64_t age = health->now_ms / 1000 - sent;
+
+    if (!sent)
+        hf_health_add(health, "backup", "", HF_CHECK_WARNING,
+                      "see \"Back up the servers\" in operations.md, and "
+                      "journalctl -u holdfast-snapshot there",
+                      "no backup has left this server");
+    else
+        hf_health_add(health, "backup", "",
+                      age > SNAPSHOT_OLD_S ? HF_CHECK_WARNING : HF_CHECK_OK,
+                      "see journalctl -u holdfast-snapshot there",
+                      "the last backup left this server %s ago",
+                      hf_duration_print(hf_span_ms(age * 1000)).text);
+}
+
+/* The checks "snapshot" and "backup". A backup needs a snapshot, so it is
+ * checked only if there is a recent one: one cause raises one alert. */
 static void check_snapshot(const struct daemon *daemon,
                            struct hf_health *health)
 {
-    int64_t saved = (int64_t)arbiter_snapshot_time(daemon->options);
+    int64_t saved = (int64_t)arbiter_stamp_time(daemon->options, "snapshot");
     int64_t age = health->now_ms / 1000 - saved;
 
     if (!saved)
@@ -53,6 +73,8 @@ static void check_snapshot(const struct daemon *daemon,
                       "see journalctl -u holdfast-snapshot there",
                       "this server's last snapshot of etcd is %s old",
                       hf_duration_print(hf_span_ms(age * 1000)).text);
+    if (saved && age <= SNAPSHOT_OLD_S)
+        check_backup(daemon, health);
 }
 
 static void check_issuer(const struct arbiter_oidc *issuer,

@@ -216,7 +216,7 @@ static void print_stores(const struct daemon *daemon, struct hf_buf *to)
         metrics_one(
             to, "snapshot_timestamp_seconds", "gauge",
             "When holdfast-snapshot.service last succeeded here; 0: never.",
-            arbiter_snapshot_time(daemon->options));
+            arbiter_stamp_time(daemon->options, "snapshot"));
 }
 
 static void print_issuers(const struct daemon *daemon, struct hf_buf *to)

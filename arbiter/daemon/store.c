@@ -379,14 +379,15 @@ enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
     return HF_ERR_OK;
 }
 
-uint64_t arbiter_snapshot_time(const struct arbiter_options *options)
+uint64_t arbiter_stamp_time(const struct arbiter_options *options,
+                            const char *what)
 {
     const char *folder = options->etcd_state;
     char path[PATH_MAX];
     struct stat about;
 
-    (void)snprintf(path, sizeof(path), "%s/snapshot.stamp",
-                   folder ? folder : "");
+    (void)snprintf(path, sizeof(path), "%s/%s.stamp", folder ? folder : "",
+                   what);
     return folder && stat(path, &about) == 0 ? (uint64_t)about.st_mtime : 0;
 }
 

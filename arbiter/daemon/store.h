@@ -45,9 +45,10 @@ void arbiter_store_notice(bool is_cluster, const char *label,
 enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
                                  struct hf_sys *sys, struct shard_setup *to,
                                  struct hf_error *error);
-/* Return when holdfast-snapshot.service last succeeded on this machine, in
- * seconds since 1970, or 0 if it never has. */
-uint64_t arbiter_snapshot_time(const struct arbiter_options *options);
+/* Return when holdfast-snapshot.service last saved a "snapshot" or sent a
+ * "backup" on this machine, in seconds since 1970, or 0 if it never has. */
+uint64_t arbiter_stamp_time(const struct arbiter_options *options,
+                            const char *what);
 /* Return how many commits have written to the store since it was opened. */
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
 

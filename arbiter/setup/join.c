@@ -228,19 +228,8 @@ static void add_clusters_yaml(const struct join *join, struct hf_buf *to)
         "  longest_ttl: 10m\n"
         "  start: systemctl start holdfast-etcd\n"
         "  ca: " ETCD_CA "\n  certificate: " CLIENT_PEM "\n"
-        "  key: " CLIENT_PEM "\n  members:\n",
-        join->plan.cluster);
-    for (size_t i = 0; i < join->plan.server_count; i++) {
-        const char *name = join->plan.servers[i];
-
-        (void)hf_buf_printf(to,
-                            "    %s:\n      client: https://%s:2379\n"
-                            "      peer: https://%s:2380\n"
-                            "      data: " ETCD_DATA "\n",
-                            name, name, name);
-        if (name != join->plan.server)
-            (void)hf_buf_printf(to, "      ssh: root@%s\n", name);
-    }
+        "  key: " CLIENT_PEM "\n  server: %s\n",
+        join->plan.cluster, join->plan.server);
 }
 
 /* Compose etcd.env, which both systemd and shells can read. It turns off etcd's

@@ -10,3 +10,16 @@ lockctl_LDFLAGS = $(HF_TOOL_LDFLAGS)
 lockctl_LDADD = $(call objects,cmd/lockctl/*.c cmd/lockctl/*/*.c,line_edit.c line_none.c) \
 	src/audit/libhf_audit.a src/blob/libhf_blob.a \
 	$(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
+
+# The shell scripts are compiled into lockctl as strings; see cluster/scripts.h.
+lockctl_scripts = $(sort $(wildcard $(top_srcdir)/cmd/lockctl/cluster/*.sh))
+nodist_lockctl_SOURCES = generated/lockctl_scripts.c
+CLEANFILES += generated/lockctl_scripts.c
+EXTRA_DIST += $(lockctl_scripts)
+generated/lockctl_scripts.c: $(lockctl_scripts)
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && { \
+	    echo '#include "cmd/lockctl/cluster/scripts.h"'; \
+	    for script in $(lockctl_scripts); do \
+	        echo "const char $$(basename $$script .sh)_script[] ="; \
+	        sed -e 's/[\\"?]/\\&/g' -e 's/^/"/' -e 's/$$/\\n"/' $$script; echo ';'; \
+	    done; } >$@

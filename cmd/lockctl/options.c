@@ -216,6 +216,35 @@ static const struct hf_opt init_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt snapshot_options[] = {
+    OPT(ready_wait, SPAN, .names = "wait", .letters = "w", .argument = "TIME",
+        .summary = "Wait up to TIME for the cluster to be ready.",
+        .help = "If no snapshot can be taken, as just after the start of a "
+                "server, keep trying for up to TIME.")
+    OPT(stamps, TEXT, .names = "stamps", .argument = "FOLDER", .least = 1,
+        .most = 1024, .offer = HF_OFFER_FILE,
+        .help = "Renew the file snapshot.stamp in FOLDER after the snapshot, "
+                "and backup.stamp after a backup has left the server. The "
+                "arbiter's checks look for them in its state folder.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt unpack_options[] = {
+    OPT(identity, TEXT, .names = "identity", .argument = "FILE", .least = 1,
+        .most = 1024, .offer = HF_OFFER_FILE,
+        .summary = "Decrypt with the private key in FILE. Required.",
+        .help = "Decrypt with the private key in FILE, which may be "
+                "/dev/stdin. Required.")
+    OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
+        .most = 31,
+        .summary = "Use this backup of SERVER instead of the newest.",
+        .help = "Use this backup of SERVER instead of the newest.")
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Check everything, and change nothing.",
+        .help = "Check the backup and this machine, and change nothing.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt restore_options[] = {
     OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
         .most = 31,
@@ -246,6 +275,11 @@ static const struct hf_opt restore_options[] = {
 };
 
 static const struct hf_opt drill_options[] = {
+    OPT(identity, TEXT, .names = "identity", .argument = "FILE", .least = 1,
+        .most = 1024, .offer = HF_OFFER_FILE,
+        .summary = "Try the backup, with the private key in FILE.",
+        .help = "Restore from the backup instead of this server's snapshot, "
+                "with the private key in FILE, which may be /dev/stdin.")
     OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
         .most = 31,
         .summary = "Use this snapshot instead of the newest.",

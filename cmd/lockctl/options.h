@@ -30,6 +30,9 @@ struct lockctl_options {
     const char *until;
     const char *snapshot;
     const char *report;
+    const char *identity; /* a file with a private key of age */
+    const char *stamps;
+    struct hf_opt_span ready_wait;
     struct hf_opt_span max_time;
     struct hf_opt_span max_age;
     const char *why;

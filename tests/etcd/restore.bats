@@ -32,6 +32,42 @@ load restore
     is_clean
 }
 
+@test "L47: the drill passes on a snapshot that has a freeze" {
+    echo "operators: [unix:$UID]" >"$D/classes/default.yaml"
+    begin
+    lockctl freeze holdfast/ --until=1h --why=work
+    lockctl cluster snapshot
+    lockctl cluster drill
+}
+
+@test "a snapshot can wait for its arbiter, and its stamp follows no symbolic link" {
+    begin
+    arbiter_stop
+    ln -s "$D/victim" "$D/state/snapshot.stamp"
+    lockctl cluster snapshot --wait=2m --stamps="$D/state" 2>"$D/out" 3>&- &
+    local pid=$!
+    pids+=("$pid")
+    within 60 grep 'trying again' "$D/out"
+    serve
+    wait "$pid"
+    [[ -f $D/state/snapshot.stamp && ! -e $D/victim && ! -e $D/state/backup.stamp ]]
+}
+
+@test "one survivor of three serves alone, once the others are down" {
+    begin 3
+    lockctl cluster snapshot
+    job
+    arbiter_stop
+    M=$D/c/m0 systemctl stop
+    exits 64 'has no member "m7"' restore m7
+    exits 64 'named twice' restore m0 m0
+    exits 75 'a former member answers' restore m0
+    serve
+    all stop
+    restore m0
+    job
+}
+
 @test "the dry run of a restore says how long the restore will wait" {
     begin
     lockctl cluster snapshot

@@ -21,12 +21,17 @@ load checks
     doctor_says ok space
 }
 
-@test "L23: a snapshot that was never made or is old is reported" {
+@test "L23: a snapshot or backup that was never made or is old is reported" {
     begin
     doctor_says ok seal
     reported warning snapshot 'never saved'
     touch "$D/state/snapshot.stamp"
     doctor_says ok snapshot
+    reported warning backup 'no backup has left'
+    touch -d '3 hours ago' "$D/state/backup.stamp"
+    reported warning backup '3h.* ago'
+    touch "$D/state/backup.stamp"
+    doctor_says ok backup
     lacks "$D/doctor" '^(warning|failure) .*socket:'
     touch -d '3 hours ago' "$D/state/snapshot.stamp"
     reported warning snapshot 'is 3h.* old'

@@ -12,7 +12,7 @@ setup() {
     cd "$D"
     etcd_cluster one 1 --unsafe-no-fsync
     own_ca_start 3
-    touch {1,2,3}.state/snapshot.stamp
+    touch {1,2,3}.state/{snapshot,backup}.stamp
     echo 'readers: [cert:prometheus]' >>arbiter.yaml
     lockctl policy apply
     for name in prometheus web1; do

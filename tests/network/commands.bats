@@ -73,7 +73,8 @@ END
 # its Unix socket as root. `lockctl doctor` is meant to report a dead address, and
 # arbiter/setup.bats tests it. arbiter/join_tokens.bats tests `lockctl host enroll`.
 others() {
-    printf 'lockctl %s\n' logout doctor 'class lint' 'host enroll' 'cluster '{snapshot,restore,drill}
+    printf 'lockctl %s\n' logout doctor 'class lint' 'host enroll' \
+        'cluster '{snapshot,backup,unpack,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{plan,init,check,write,run} \
         's3 '{put,get,guard,status,check}
     printf 'lockaudit %s\n' export archive verify import

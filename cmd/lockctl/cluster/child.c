@@ -13,6 +13,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/launch.h"
 
 static void isolate_environment(void)
@@ -69,6 +70,22 @@ void child_stop(pid_t pid)
         (void)hf_wait_child(pid);
 }
 
+enum hf_err child_memory_file(const void *data, size_t size, int *fd,
+                              struct hf_error *error)
+{
+    int errnum;
+
+    *fd = memfd_create("data", MFD_CLOEXEC);
+    errnum = *fd < 0 ? errno : hf_write_all(*fd, data, size);
+    if (!errnum)
+        return HF_ERR_OK;
+    if (*fd >= 0)
+        close(*fd);
+    *fd = 0;
+    return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                              "cannot create a file in memory");
+}
+
 void child_add_quoted(struct hf_buf *to, const char *before, const char *text)
 {
     (void)hf_buf_printf(to, "%s'", before);
@@ -105,6 +122,19 @@ enum hf_err child_explain(const char *name, int log, struct hf_error *error)
                         *line ? line : "failed without a message");
 }
 
+static enum hf_err explain_by_first_line(const char *name, int log,
+                                         struct hf_error *error)
+{
+    char text[500];
+
+    read_text(log, 0, text, sizeof(text));
+    text[strcspn(text, "\n")] = '\0';
+    if (strncmp(text, name, strlen(name)) == 0)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s", text);
+    return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s: %s", name,
+                        *text ? text : "failed without a message");
+}
+
 enum hf_err child_run(struct child *child, const char *const *argv,
                       struct hf_error *error)
 {
@@ -126,7 +156,9 @@ enum hf_err child_run(struct child *child, const char *const *argv,
         child->status = hf_wait_child(pid);
         read_text(out, 0, child->text, sizeof(child->text));
         if (child->status != 0)
-            err = child_explain(argv[0], log, error);
+            err = child->explains_first
+                      ? explain_by_first_line(argv[0], log, error)
+                      : child_explain(argv[0], log, error);
     }
     if (out >= 0)
         close(out);

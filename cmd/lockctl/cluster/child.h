@@ -29,6 +29,9 @@ struct child {
     /* Remove the variables of etcd, Holdfast and systemd from the program's
      * environment. */
     bool is_isolated;
+    /* The cause of a failure is in the first line of the program's standard
+     * error, not in the last. */
+    bool explains_first;
     /* Set by child_run: the exit status as in a shell, or -1 if the program was
      * not started. */
     int status;
@@ -47,6 +50,14 @@ void child_stop(pid_t pid);
 /* Sets and returns an UNAVAILABLE error for the failed program `name`, with the
  * last line of the file `log` as the message. */
 enum hf_err child_explain(const char *name, int log, struct hf_error *error);
+
+/*
+ * Creates a file in memory with the `size` bytes of `data`, for secrets that a
+ * program is to read or write. The caller closes *fd, which is 0 after an
+ * error. Errors: UNAVAILABLE.
+ */
+enum hf_err child_memory_file(const void *data, size_t size, int *fd,
+                              struct hf_error *error);
 
 /* Appends `before` unchanged, and then `text` quoted as one word for a
  * shell. */

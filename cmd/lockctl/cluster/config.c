@@ -12,15 +12,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "api/enrollment.h"
 #include "base/duration.h"
 #include "client/open.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/blob.h"
 
 #define DEFAULT_FILE "/etc/holdfast/clusters.yaml"
+#define SERVER_DATA "/var/lib/holdfast-etcd"
 /* The limits for the setting `keep`. At least two snapshots must be kept: with
  * one, two concurrent runs could remove each other's snapshot. */
-enum { KEEP_LEAST = 2, KEEP_DEFAULT = 100, KEEP_MOST = 1000000 };
+enum { KEEP_LEAST = 2, KEEP_MOST = 1000000 };
 
 struct setting {
     const char *name; /* NULL ends a list */
@@ -146,6 +148,70 @@ static enum hf_err read_members(struct cluster_config *config,
     return HF_ERR_OK;
 }
 
+/* Describes the member that `arbiter join` sets up on the server `name`. The
+ * result points into `texts`. */
+static struct cluster_config_member
+describe_server(const char *name, bool is_local,
+                struct cluster_config_server *texts)
+{
+    snprintf(texts->name, sizeof(texts->name), "%s", name);
+    snprintf(texts->client, sizeof(texts->client), "https://%s:2379", name);
+    snprintf(texts->peer, sizeof(texts->peer), "https://%s:2380", name);
+    snprintf(texts->ssh, sizeof(texts->ssh), "root@%s", name);
+    return (struct cluster_config_member){
+        .name = texts->name,
+        .client = texts->client,
+        .peer = texts->peer,
+        .data = SERVER_DATA,
+        .ssh = is_local ? NULL : texts->ssh,
+    };
+}
+
+/* In version 0.9.0, `arbiter join` wrote a list of members instead of the
+ * setting `server`. If the members are such a list, and nobody has adapted it,
+ * returns the name of the local one. Otherwise returns NULL. */
+static const char *find_listed_server(const struct cluster_config *config)
+{
+    const char *local = NULL;
+
+    for (size_t i = 0; i < config->member_count; i++) {
+        const struct cluster_config_member *listed = &config->members[i];
+        struct cluster_config_server texts;
+        struct cluster_config_member joined =
+            describe_server(listed->name, false, &texts);
+
+        if (strcmp(listed->client, joined.client) != 0 ||
+            strcmp(listed->peer, joined.peer) != 0 ||
+            strcmp(listed->data, joined.data) != 0 ||
+            (listed->ssh && strcmp(listed->ssh, joined.ssh) != 0))
+            return NULL;
+        if (!listed->ssh)
+            local = listed->name;
+    }
+    return local;
+}
+
+static enum hf_err read_server_or_members(struct cluster_config *config,
+                                          const struct hf_yaml_node *map,
+                                          struct hf_error *error)
+{
+    const struct hf_yaml_node *members = hf_yaml_find(map, "members");
+
+    if (!members == !config->server)
+        return hf_yaml_error(&config->yaml, map->name_mark, error,
+                             "%s needs either the setting members or server",
+                             map->name);
+    if (members) {
+        if (read_members(config, members, error))
+            return error->code;
+        config->server = find_listed_server(config);
+    } else if (cluster_config_choose(config, &config->server, 1, error)) {
+        return hf_yaml_error(&config->yaml, hf_yaml_find(map, "server")->mark,
+                             error, "server takes the name of this machine");
+    }
+    return HF_ERR_OK;
+}
+
 static enum hf_err check_blob_url(const struct cluster_config *config,
                                   const struct hf_yaml_node *node,
                                   struct hf_error *error)
@@ -161,6 +227,7 @@ static enum hf_err read_witnesses(struct cluster_config *config,
                                   struct hf_error *error)
 {
     if (!list) {
+        config->has_default_witnesses = true;
         config->witnesses[config->witness_count++] = config->snapshots;
         return HF_ERR_OK;
     }
@@ -183,7 +250,7 @@ static enum hf_err read_keep(struct cluster_config *config,
                              const struct hf_yaml_node *node,
                              struct hf_error *error)
 {
-    config->keep = config->snapshots[0] == '/' ? KEEP_DEFAULT : 0;
+    config->keep = config->snapshots[0] == '/' ? CLUSTER_KEEP_DEFAULT : 0;
     if (!node)
         return HF_ERR_OK;
     if (!config->keep)
@@ -208,7 +275,8 @@ static enum hf_err read_entry(struct cluster_config *config,
     const struct setting settings[] = {
         {"snapshots", &config->snapshots, true},
         {"longest_ttl", &ttl, true},
-        {"members", NULL, true},
+        {"server", &config->server, false},
+        {"members", NULL, false},
         {"witnesses", NULL, false},
         {"keep", NULL, false},
         {"start", &config->start, false},
@@ -230,7 +298,7 @@ static enum hf_err read_entry(struct cluster_config *config,
     if (read_settings(&config->yaml, map, settings, error) ||
         check_blob_url(config, hf_yaml_find(map, "snapshots"), error) ||
         read_keep(config, hf_yaml_find(map, "keep"), error) ||
-        read_members(config, hf_yaml_find(map, "members"), error))
+        read_server_or_members(config, map, error))
         return error->code;
     if (hf_duration_parse(ttl, &config->longest_ttl, error))
         return hf_yaml_error(&config->yaml,
@@ -262,6 +330,52 @@ enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
         return hf_error_set(error, HF_ERR_USAGE, "%s has no cluster \"%s\"",
                             config->yaml.file, name);
     return read_entry(config, entry, error);
+}
+
+const struct cluster_config_member *
+cluster_config_member(const struct cluster_config *config, const char *name)
+{
+    for (size_t i = 0; i < config->member_count; i++) {
+        if (strcmp(config->members[i].name, name) == 0)
+            return &config->members[i];
+    }
+    return NULL;
+}
+
+enum hf_err cluster_config_choose(struct cluster_config *config,
+                                  const char *const *names, size_t count,
+                                  struct hf_error *error)
+{
+    struct cluster_config_member chosen[CLUSTER_MEMBERS_MAX];
+
+    hf_assert(count >= 1 && count <= CLUSTER_MEMBERS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        const char *name = names[i];
+        const struct cluster_config_member *listed =
+            cluster_config_member(config, name);
+
+        for (size_t j = 0; j < i; j++) {
+            if (strcmp(names[j], name) == 0)
+                return hf_error_set(error, HF_ERR_USAGE, "%s is named twice",
+                                    name);
+        }
+        if (config->server && !hf_is_host_name(name))
+            return hf_error_set(error, HF_ERR_USAGE,
+                                "\"%.80s\" cannot be the name of a server",
+                                name);
+        if (config->server)
+            chosen[i] = describe_server(name, !strcmp(name, config->server),
+                                        &config->servers[i]);
+        else if (listed)
+            chosen[i] = *listed;
+        else
+            return hf_error_set(error, HF_ERR_USAGE,
+                                "%s has no member \"%.80s\"", config->yaml.file,
+                                name);
+    }
+    memcpy(config->members, chosen, count * sizeof(*chosen));
+    config->member_count = count;
+    return HF_ERR_OK;
 }
 
 int64_t cluster_config_lease_wait_ms(const struct cluster_config *config)

@@ -11,10 +11,15 @@
 #define LOCKCTL_CLUSTER_CONFIG_H
 
 #include "base/yaml.h"
+#include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/cluster/child.h"
 #include "cmd/lockctl/lockctl.h"
 
-enum { CLUSTER_MEMBERS_MAX = 9, CLUSTER_WITNESSES_MAX = 5 };
+enum {
+    CLUSTER_MEMBERS_MAX = 9,
+    CLUSTER_WITNESSES_MAX = 5,
+    CLUSTER_KEEP_DEFAULT = 100
+};
 
 struct cluster_config_member {
     const char *name;
@@ -26,7 +31,17 @@ struct cluster_config_member {
     const char *ssh;
 };
 
-/* Initialise this to all zero. The strings are owned by `yaml`. */
+/* The strings of a member that `arbiter join` has set up. They all follow from
+ * its name. */
+struct cluster_config_server {
+    char name[HF_HOST_SIZE];
+    char client[HF_HOST_SIZE + 16];
+    char peer[HF_HOST_SIZE + 16];
+    char ssh[HF_HOST_SIZE + 16];
+};
+
+/* Initialise this to all zero. The strings point into `yaml` or into the struct
+ * itself, so it must not be moved. */
 struct cluster_config {
     struct hf_yaml yaml;
     const char *name;
@@ -37,6 +52,16 @@ struct cluster_config {
     size_t keep;
     const char *witnesses[CLUSTER_WITNESSES_MAX];
     size_t witness_count;
+    bool has_default_witnesses; /* The file does not list any. */
+    /* The place of the backups, if backup_setting_add_witness has found one. */
+    char backups[BLOB_URL_MAX + 1];
+    /*
+     * The name of this machine, if `arbiter join` has set it up; otherwise
+     * NULL. Such servers come and go without a change to the file, so call
+     * cluster_config_choose before you use `members`.
+     */
+    const char *server;
+    struct cluster_config_server servers[CLUSTER_MEMBERS_MAX];
     struct cluster_config_member members[CLUSTER_MEMBERS_MAX];
     size_t member_count;
     struct hf_span longest_ttl;
@@ -59,6 +84,17 @@ bool cluster_config_file_exists(void);
  */
 enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
                                 struct hf_error *error);
+/*
+ * Makes the `count` names, 1 to CLUSTER_MEMBERS_MAX, the only members. If
+ * `server` is set, any host name is allowed; otherwise each must be a member
+ * already. The names are not kept. Errors: USAGE.
+ */
+enum hf_err cluster_config_choose(struct cluster_config *config,
+                                  const char *const *names, size_t count,
+                                  struct hf_error *error);
+/* Returns the member with this name, or NULL. */
+const struct cluster_config_member *
+cluster_config_member(const struct cluster_config *config, const char *name);
 /* After a loss of data, the old leases must expire before the cluster grants
  * locks again. Returns the minimum time to wait for that, in ms: `longest_ttl`,
  * plus 1 % for clock drift. */

@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/utc.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/drill_cluster.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/scratch.h"
@@ -36,6 +37,7 @@ struct drill {
     struct cluster_config config;
     struct scratch scratch;
     struct snapshot snapshot;
+    struct backup backup; /* only with --identity */
     struct witnesses witnesses;
     struct drill_cluster cluster;
     struct restore restore;
@@ -48,14 +50,39 @@ struct drill {
     int64_t rebuild_ms;
 };
 
+/* Fetches what `lockctl cluster unpack` would fetch for this server, and checks
+ * the server's files. */
+static enum hf_err fetch_backup(struct drill *drill, struct hf_error *error)
+{
+    if (!drill->config.backups[0])
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "this machine has sent no backup; see \"Back up the "
+            "servers\" in operations.md");
+    drill->backup = (struct backup){.place = drill->config.backups,
+                                    .cluster = drill->config.name,
+                                    .server = drill->config.server,
+                                    .name = drill->ctl->options.snapshot,
+                                    .identity = drill->ctl->options.identity};
+    if (backup_fetch(&drill->backup, &drill->snapshot, &drill->scratch, error))
+        return error->code;
+    return backup_run_step(&drill->backup, "compare", error);
+}
+
 static enum hf_err fetch_snapshot(struct drill *drill, struct hf_error *error)
 {
     const struct lockctl_options *options = &drill->ctl->options;
 
     if (cluster_config_read(&drill->config, options->cluster, error) ||
-        scratch_init(&drill->scratch, error) ||
-        snapshot_fetch(&drill->snapshot, &drill->config, options->snapshot,
-                       &drill->scratch, error))
+        scratch_init(&drill->scratch, error))
+        return error->code;
+    backup_setting_add_witness(&drill->config);
+    if (options->identity
+            ? fetch_backup(drill, error)
+            : snapshot_fetch(&drill->snapshot, &drill->config,
+                             options->snapshot, &drill->scratch, error))
+        return error->code;
+    if (snapshot_choose_members(&drill->snapshot, &drill->config, error))
         return error->code;
     if (drill->snapshot.at_wall_ms > drill->at.ns / 1000000 + SKEW_MOST_MS)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
@@ -191,7 +218,9 @@ static int64_t lease_wait_ms(const struct drill *drill)
 static enum hf_err check_targets(struct drill *drill, struct hf_error *error)
 {
     const struct lockctl_options *options = &drill->ctl->options;
-    int64_t age_ms = drill->at.ns / 1000000 - drill->snapshot.at_wall_ms;
+    const struct snapshot *oldest =
+        options->identity ? &drill->backup.files : &drill->snapshot;
+    int64_t age_ms = drill->at.ns / 1000000 - oldest->at_wall_ms;
     int64_t total_ms = drill->rebuild_ms + lease_wait_ms(drill);
 
     if (total_ms > ms_or(options->max_time, LIMIT_MS))
@@ -255,6 +284,8 @@ static void print_json(const struct drill *drill, const char *result,
     if (drill->done > FETCH) {
         hf_json_text(&json, "cluster", drill->config.name);
         snapshot_json(&drill->snapshot, &json);
+        if (drill->backup.place)
+            backup_json(&drill->backup, &json);
     }
     witnesses_json(&drill->witnesses, &json);
     hf_json_object(&json, "steps_ms");
@@ -280,6 +311,8 @@ static void print_text(const struct drill *drill, const char *result,
     if (drill->done > FETCH) {
         (void)hf_buf_printf(to, "cluster   %s\n", drill->config.name);
         snapshot_text(&drill->snapshot, to);
+        if (drill->backup.place)
+            backup_text(&drill->backup, to);
     }
     witnesses_text(&drill->witnesses, to);
     for (int i = 0; i < drill->done; i++)
@@ -343,6 +376,7 @@ int lockctl_cluster_drill(struct lockctl *ctl)
         status = lockctl_fail(&error);
     drill_cluster_clear(&drill.cluster);
     snapshot_clear(&drill.snapshot);
+    backup_clear(&drill.backup);
     scratch_clear(&drill.scratch);
     cluster_config_clear(&drill.config);
     return status;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl cluster restore` rebuilds an etcd cluster from a snapshot. The
- * actual work is done by etcdutl, which a shell script runs on each member.
+ * actual work is done by etcdutl, which member_restore.sh runs on each member.
  *
  * The *epoch* is the high part of every fencing token. The restored cluster
  * must start an epoch that was never used. The *witnesses* are folders or
@@ -18,8 +18,10 @@
 
 #include "base/hex.h"
 #include "cli/phrase.h"
+#include "cmd/lockctl/cluster/backup_setting.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/scratch.h"
+#include "cmd/lockctl/cluster/scripts.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
@@ -43,127 +45,65 @@ enum { REVISIONS_PER_MS = 60 };
 
 /* ---- scripts, which run in the data directory of a member ---------------- */
 
-/* Locks the data directory, because a script of an earlier, killed restore may
- * still be running. */
-#define ONE_AT_A_TIME "exec 9<.; flock 9\n"
-/* The file MARK says which restore produced a member's data. The file is
- * renamed to FINISHED_MARK when that restore has finished. The file has one
- * line: the name of the snapshot, followed by the fields `revision`,
- * `lost_epoch` and `id` of struct restore. */
-#define MARK "member/holdfast-restore"
-#define FINISHED_MARK "member/holdfast-restored"
-/* Tests that etcd is not running, by taking the lock that etcd holds on its
- * database file. */
-#define IS_STOPPED                                                             \
-    "{ [ ! -e member/snap/db ] || { exec 8<member/snap/db; flock -n 8; }; }"
-#define STILL_STOPPED                                                          \
-    IS_STOPPED " || fail 'etcd has started meanwhile; see lockctl cluster "    \
-               "status before you stop it'\n"
-
-static const char inspect_script[] = ONE_AT_A_TIME
-    "[ -w . ] || fail \"cannot write to $data\"\n"
-    "etcdutl snapshot restore --help 2>&1 | grep -q bump-revision ||\n"
-    "    fail 'no etcdutl with --bump-revision is in PATH'\n"
-    "if " IS_STOPPED "; then printf 0; else printf 1; fi\n"
-    "[ ! -e " MARK " ] || cat " MARK;
-
-/* Unpacks the snapshot, which arrives on standard input, next to the member's
- * data. etcdutl verifies the checksum that etcd has put into the snapshot. */
-static const char unpack_script[] = ONE_AT_A_TIME STILL_STOPPED
-    "umask 077; new=holdfast-new-$id\n"
-    "[ ! -e $new ] || fail 'another member has the same data directory'\n"
-    "rm -rf holdfast-new-*; mkdir $new; cat >$new/snapshot\n"
-    "etcdutl snapshot restore $new/snapshot --data-dir=$new/data "
-    "--name=\"$name\" --initial-advertise-peer-urls=\"$peer\" "
-    "--initial-cluster=\"$peers\" --initial-cluster-token=holdfast-$id "
-    "--bump-revision=$bump --mark-compacted\n"
-    "rm $new/snapshot; echo \"$mark\" >$new/data/" MARK "\n"
-    "find $new -exec sync {} +";
-
-/*
- * Replaces the member's data with the unpacked snapshot. The two renames run in
- * a subshell that ignores signals, so that both are done even if lockctl or the
- * ssh connection dies.
- */
-static const char install_script[] = ONE_AT_A_TIME STILL_STOPPED
-    "new=holdfast-new-$id\n"
-    "[ -e $new/data/" MARK " ] || fail 'another restore is running'\n"
-    "(trap '' HUP INT TERM\n"
-    " [ ! -e member ] || mv -T member holdfast-old-$id\n"
-    " mv -T $new/data/member member; sync .)\n"
-    "rm -r $new";
-
-static const char discard_script[] = ONE_AT_A_TIME "rm -rf holdfast-new-$id";
-static const char origin_script[] =
-    ONE_AT_A_TIME "cat " MARK " 2>/dev/null || cat " FINISHED_MARK
-                  " 2>/dev/null || echo none";
-static const char finish_script[] =
-    ONE_AT_A_TIME "[ ! -e " MARK " ] || mv " MARK " " FINISHED_MARK;
-
-/*
- * If the script runs as root and the data directory belongs to another user,
- * switch to that user. Root must not write where another user can plant
- * symbolic links.
- */
-static const char as_owner[] =
-    "[ \"$(id -u)\" != 0 ] || [ -O . ] || exec env -i PATH=\"$PATH\" setpriv "
-    "$(stat -c '--reuid=%u --regid=%g' .) --clear-groups sh -ec \"$script\"\n";
-
-static void add_variables(const struct restore *restore,
-                          const struct cluster_config_member *member,
-                          struct hf_buf *to)
-{
-    const struct cluster_config *config = restore->config;
-
-    child_add_quoted(to, "name=", member->name);
-    child_add_quoted(to, " data=", member->data);
-    child_add_quoted(to, " peer=", member->peer);
-    for (size_t i = 0; i < config->member_count; i++) {
-        child_add_quoted(to, i ? "," : " peers=", config->members[i].name);
-        child_add_quoted(to, "=", config->members[i].peer);
-    }
-    (void)hf_buf_printf(to, " id=%s bump=%" PRIu64, restore->id,
-                        restore->revision - restore->snapshot->revision);
-    (void)hf_buf_printf(to, " mark='%s %" PRIu64 " %" PRIu32 " %s'\n",
-                        restore->snapshot->name, restore->revision,
-                        restore->lost_epoch, restore->id);
-}
-
-static enum hf_err run_on(const struct restore *restore,
-                          const struct cluster_config_member *member,
-                          const char *script, struct child *child,
+/* Runs member_login.sh on the member's machine. `words` has the arguments of
+ * that script from USER on, and ends with NULL. */
+static enum hf_err log_in(const struct cluster_config_member *member,
+                          const char *const *words, struct child *child,
                           struct hf_error *error)
 {
-    struct hf_buf inner = HF_BUF_INIT(1 << 16);
-    struct hf_buf text = HF_BUF_INIT(1 << 17);
+    struct hf_buf line = HF_BUF_INIT(1 << 16);
     enum hf_err err;
 
-    add_variables(restore, member, &inner);
-    (void)hf_buf_printf(&inner, "fail() { echo \"$1\" >&2; exit 1; }\n%s",
-                        script);
-    child_add_quoted(&text, "data=", member->data);
-    if (!hf_buf_add(&inner, "", 1))
-        child_add_quoted(&text, " script=", inner.data);
+    child_add_quoted(&line, "exec sh -c ", member_login_script);
+    child_add_quoted(&line, " sh ", member->name);
+    child_add_quoted(&line, " ", member->data);
+    for (; *words; words++)
+        child_add_quoted(&line, " ", *words);
     child->is_isolated = true;
-    if (inner.failed ||
-        hf_buf_printf(
-            &text,
-            "\n[ -d \"$data\" ] || { echo \"there is no directory $data; "
-            "create it for the user of etcd\" >&2; exit 1; }\n"
-            "set -e; cd \"$data\"\n%seval \"$script\"",
-            script == restore->config->start ? "" : as_owner))
+    if (line.failed)
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     else if (member->ssh)
         err = child_run(child,
                         CHILD_ARGV("ssh", "-T", "-oConnectTimeout=20",
                                    "-oServerAliveInterval=20", "--",
-                                   member->ssh, text.data),
+                                   member->ssh, line.data),
                         error);
     else
-        err = child_run(child, CHILD_ARGV("sh", "-c", text.data), error);
-    hf_buf_clear(&inner);
-    hf_buf_clear(&text);
+        err = child_run(child, CHILD_ARGV("sh", "-c", line.data), error);
+    hf_buf_clear(&line);
     return err ? hf_error_wrap(error, "member %s", member->name) : HF_ERR_OK;
+}
+
+/*
+ * Runs a step of member_restore.sh. The *mark* is a line that says which
+ * restore produced a member's data: the name of the snapshot, followed by the
+ * fields `revision`, `lost_epoch` and `id` of struct restore.
+ */
+static enum hf_err run_on(const struct restore *restore,
+                          const struct cluster_config_member *member,
+                          const char *step, struct child *child,
+                          struct hf_error *error)
+{
+    const struct cluster_config *config = restore->config;
+    char peers[CLUSTER_MEMBERS_MAX * (HF_HOST_SIZE + BLOB_URL_MAX + 2)] = "";
+    char mark[128];
+    char bump[24];
+
+    for (size_t i = 0; i < config->member_count; i++) {
+        size_t size = strlen(peers);
+
+        snprintf(peers + size, sizeof(peers) - size, "%s%s=%s", i ? "," : "",
+                 config->members[i].name, config->members[i].peer);
+    }
+    snprintf(mark, sizeof(mark), "%s %" PRIu64 " %" PRIu32 " %s",
+             restore->snapshot->name, restore->revision, restore->lost_epoch,
+             restore->id);
+    snprintf(bump, sizeof(bump), "%" PRIu64,
+             restore->revision - restore->snapshot->revision);
+    return log_in(member,
+                  CHILD_ARGV("owner", member_restore_script, step, restore->id,
+                             mark, member->peer, peers, bump),
+                  child, error);
 }
 
 /* Returns the result of a script. That is only the last line of the output,
@@ -175,14 +115,13 @@ static const char *last_line(const struct child *child)
     return newline ? newline + 1 : child->text;
 }
 
-static enum hf_err run_on_all(const struct restore *restore, const char *script,
+static enum hf_err run_on_all(const struct restore *restore, const char *step,
                               int in, struct hf_error *error)
 {
     for (size_t i = 0; i < restore->config->member_count; i++) {
         struct child child = {.in = in};
 
-        if (run_on(restore, &restore->config->members[i], script, &child,
-                   error))
+        if (run_on(restore, &restore->config->members[i], step, &child, error))
             return error->code;
     }
     return HF_ERR_OK;
@@ -213,12 +152,12 @@ enum hf_err restore_install(const struct restore *restore,
 {
     struct hf_error ignored;
 
-    if (!run_on_all(restore, unpack_script, restore->snapshot->fd, error) &&
-        !run_on_all(restore, install_script, 0, error))
+    if (!run_on_all(restore, "unpack", restore->snapshot->fd, error) &&
+        !run_on_all(restore, "install", 0, error))
         return HF_ERR_OK;
     /* Remove the unpacked copies, because they may have filled a disk that the
      * old data still needs. */
-    (void)run_on_all(restore, discard_script, 0, &ignored);
+    (void)run_on_all(restore, "discard", 0, &ignored);
     return error->code;
 }
 
@@ -270,6 +209,9 @@ bool restore_retries(const struct restore *restore, struct hf_time first_try,
 struct command {
     struct restore restore;
     struct cluster_config config;
+    /* The same with the members that the cluster had. They differ from those of
+     * `config` only if the operands name other ones. */
+    struct cluster_config former;
     struct snapshot snapshot;
     struct scratch scratch;
     struct witnesses witnesses;
@@ -291,7 +233,7 @@ static enum hf_err refuse_live_cluster(const char *who, const char *evidence,
 
 /*
  * Finds out which members are running. If a member is running, and the members'
- * MARK files show that an interrupted restore of the same snapshot started it,
+ * marks show that an interrupted restore of the same snapshot started it,
  * we resume that restore. Any other running member is an error, because the
  * cluster may be alive.
  */
@@ -309,20 +251,20 @@ static enum hf_err inspect_members(struct command *command,
         struct child child = {.in = 0};
         const char *line;
 
-        if (run_on(&command->restore, &config->members[i], inspect_script,
-                   &child, error))
+        if (run_on(&command->restore, &config->members[i], "inspect", &child,
+                   error))
             return error->code;
         line = last_line(&child);
         command->is_running[i] = line[0] != '0';
         if (command->is_running[i])
             running = config->members[i].name;
         /*
-         * The file MARK names the restore that produced a member's data. To
-         * resume a restore, that file must be the same on all members, with one
-         * exception: running members at the start of the list may lack the
-         * file. The reason is that the last step of a restore renames the file
-         * to FINISHED_MARK on one member after the other, and may have been
-         * interrupted.
+         * The file holdfast-restore names the restore that produced a member's
+         * data. To resume a restore, that file must be the same on all members,
+         * with one exception: running members at the start of the list may lack
+         * the file. The reason is that the last step of a restore renames the
+         * file to holdfast-restored on one member after the other, and may have
+         * been interrupted.
          */
         marks_agree &= line[1] || command->is_running[i];
         if (!mark[0])
@@ -339,6 +281,23 @@ static enum hf_err inspect_members(struct command *command,
     return HF_ERR_OK;
 }
 
+/* Checks that no member of `config` answers at its client URL. */
+static enum hf_err check_no_member_answers(const struct cluster_config *config,
+                                           const char *who,
+                                           struct hf_error *error)
+{
+    struct child child = {.in = 0};
+
+    if (!cluster_config_etcdctl(config, NULL, &child,
+                                CHILD_ARGV("--command-timeout=1s",
+                                           "--consistency=s", "get", "--",
+                                           config->prefix),
+                                error) ||
+        error->code == HF_ERR_CONFIG)
+        return refuse_live_cluster(who, "answers", error);
+    return child.status == 127 ? error->code : HF_ERR_OK;
+}
+
 /*
  * Checks that neither the arbiter nor any member's client URL can reach a live
  * cluster. inspect_members alone would miss a live cluster if clusters.yaml
@@ -347,7 +306,6 @@ static enum hf_err inspect_members(struct command *command,
 static enum hf_err check_cluster_is_down(struct command *command,
                                          struct hf_error *error)
 {
-    struct child child = {.in = 0};
     enum hf_err err = cluster_config_epoch(
         &command->config, command->restore.ctl, &command->epoch, error);
 
@@ -355,14 +313,35 @@ static enum hf_err check_cluster_is_down(struct command *command,
         return refuse_live_cluster("the arbiter", "can read it", error);
     if (!hf_err_is_outage(err) && err != HF_ERR_SEALED)
         return err;
-    if (!cluster_config_etcdctl(&command->config, NULL, &child,
-                                CHILD_ARGV("--command-timeout=1s",
-                                           "--consistency=s", "get", "--",
-                                           command->config.prefix),
-                                error) ||
-        error->code == HF_ERR_CONFIG)
-        return refuse_live_cluster("a member", "answers", error);
-    return child.status == 127 ? error->code : HF_ERR_OK;
+    /* Members that are left out could go on as a second cluster. */
+    if (command->restore.ctl->opts.operand_count &&
+        check_no_member_answers(&command->former, "a former member", error))
+        return error->code;
+    return check_no_member_answers(&command->config, "a member", error);
+}
+
+/* Chooses the members of the restored cluster: those that the operands name, or
+ * else the former ones. */
+static enum hf_err choose_members(struct command *command,
+                                  struct hf_error *error)
+{
+    const struct hf_opts *opts = &command->restore.ctl->opts;
+    struct cluster_config *config = &command->config;
+
+    if (cluster_config_read(&command->former, config->name, error) ||
+        snapshot_choose_members(&command->snapshot, &command->former, error))
+        return error->code;
+    if (opts->operand_count
+            ? cluster_config_choose(config, (const char *const *)opts->operands,
+                                    (size_t)opts->operand_count, error)
+            : snapshot_choose_members(&command->snapshot, config, error))
+        return error->code;
+    if (config->server && !cluster_config_member(config, config->server))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "this server, %s, would not be a member; name it "
+                            "too, or run the restore on one of the others",
+                            config->server);
+    return HF_ERR_OK;
 }
 
 /* Fetches the snapshot, and performs all checks that change nothing. */
@@ -374,10 +353,12 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
         scratch_init(&command->scratch, error) ||
         snapshot_fetch(&command->snapshot, &command->config, options->snapshot,
                        &command->scratch, error) ||
+        choose_members(command, error) ||
         restore_plan(&command->restore, error) ||
         inspect_members(command, error) ||
         (!command->is_resumed && check_cluster_is_down(command, error)))
         return error->code;
+    backup_setting_add_witness(&command->config);
     witnesses_read(&command->witnesses, &command->config,
                    options->is_unwitnessed);
     command->witnesses.must_remember = true;
@@ -385,7 +366,7 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
      * lost_epoch is the highest epoch that the lost cluster has used, and
      * normally comes from the witnesses. But in a resumed restore, the
      * witnesses may already know the new epoch. In that case, keep the value
-     * that inspect_members has read from the file MARK.
+     * that inspect_members has read from the file holdfast-restore.
      */
     if (!command->is_resumed)
         command->restore.lost_epoch = command->witnesses.highest;
@@ -430,6 +411,14 @@ static void print_plan(const struct command *command, struct hf_buf *to)
                             command->is_running[i] ? "running" : "stopped",
                             member->data,
                             member->ssh ? member->ssh : "this machine");
+    }
+    for (size_t i = 0; i < command->former.member_count; i++) {
+        const char *name = command->former.members[i].name;
+
+        if (!cluster_config_member(config, name))
+            (void)hf_buf_printf(
+                to, "left out  %s: it must never run with its old data again\n",
+                name);
     }
     (void)hf_buf_printf(
         to,
@@ -478,7 +467,8 @@ static enum hf_err start_cluster(struct command *command,
         struct child child = {.in = 0};
 
         if (!command->is_running[i] &&
-            run_on(restore, &config->members[i], config->start, &child, error))
+            log_in(&config->members[i], CHILD_ARGV("login", config->start),
+                   &child, error))
             return error->code;
     }
     began = sys->steady(sys);
@@ -508,14 +498,14 @@ static enum hf_err check_origin(const struct restore *restore,
     const char *mark;
     size_t size;
 
-    if (run_on(restore, &restore->config->members[0], origin_script, &child,
-               error))
+    if (run_on(restore, &restore->config->members[0], "origin", &child, error))
         return error->code;
     mark = last_line(&child);
     size = strcspn(mark, " ");
-    /* Every restore leaves the file MARK or FINISHED_MARK on each member. So a
-     * member that has neither file was not restored again, but replaced after
-     * our restore. Such a member has copied our data from the other members. */
+    /* Every restore leaves the file holdfast-restore or holdfast-restored on
+     * each member. So a member that has neither file was not restored again,
+     * but replaced after our restore. Such a member has copied our data from
+     * the other members. */
     if (strcmp(mark, "none") == 0)
         return HF_ERR_OK;
     if (size == strlen(ours) && strncmp(mark, ours, size) == 0)
@@ -548,7 +538,7 @@ static enum hf_err perform_restore(struct command *command,
         return err;
     if (check_origin(restore, error) || err)
         return error->code;
-    return run_on_all(restore, finish_script, 0, error);
+    return run_on_all(restore, "finish", 0, error);
 }
 
 static void print(const struct command *command, struct lockctl *ctl)
@@ -623,5 +613,6 @@ int lockctl_cluster_restore(struct lockctl *ctl)
     snapshot_clear(&command.snapshot);
     scratch_clear(&command.scratch);
     cluster_config_clear(&command.config);
+    cluster_config_clear(&command.former);
     return status;
 }

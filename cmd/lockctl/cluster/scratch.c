@@ -52,6 +52,19 @@ enum hf_err scratch_init(struct scratch *scratch, struct hf_error *error)
     return hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot start a process");
 }
 
+enum hf_err scratch_open(const struct scratch *scratch, const char *name,
+                         int *fd, struct hf_error *error)
+{
+    char path[SCRATCH_PATH_SIZE];
+
+    snprintf(path, sizeof(path), "%s/%s", scratch->path, name);
+    *fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (*fd < 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot open %s", path);
+    return HF_ERR_OK;
+}
+
 void scratch_clear(struct scratch *scratch)
 {
     if (scratch->cleaner <= 0)

@@ -24,6 +24,10 @@ struct scratch {
 
 /* Creates the folder and starts its cleaner. Errors: UNAVAILABLE. */
 enum hf_err scratch_init(struct scratch *scratch, struct hf_error *error);
+/* Opens the file `name` in the folder for reading and writing, and creates it
+ * if necessary. The caller closes *fd. Errors: UNAVAILABLE. */
+enum hf_err scratch_open(const struct scratch *scratch, const char *name,
+                         int *fd, struct hf_error *error);
 /* Removes the folder, and waits until that is done. Does nothing if
  * scratch_init has not succeeded. */
 void scratch_clear(struct scratch *scratch);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Takes and fetches snapshots of an etcd cluster. In the blob store, a snapshot
- * consists of CLUSTER/snapshots/NAME.db and its description NAME.json;
+ * Stores and fetches snapshots of an etcd cluster. In the blob store, a
+ * snapshot consists of CLUSTER/snapshots/NAME.db and its description NAME.json;
  * newest.json is a copy of the latest description. The three files are written
  * in that order, so a snapshot that has a description is always complete.
  */
@@ -17,6 +17,11 @@ struct snapshot {
     char name[32];
     /* The cluster's name, or "" if not recorded. */
     char cluster[HF_HOST_SIZE];
+    /* The server that took the snapshot, and all voting members of that time,
+     * separated by commas. Both are "" unless `arbiter join` has set them up.
+     */
+    char server[HF_HOST_SIZE];
+    char servers[CLUSTER_MEMBERS_MAX * HF_HOST_SIZE];
     char store_id[33];
     uint8_t sha256[32];
     uint32_t epoch;
@@ -26,6 +31,34 @@ struct snapshot {
     int fd; /* the open local copy, if this is above 0 */
 };
 
+/* The JSON format of a description. */
+extern const struct hf_field snapshot_fields[];
+
+/* Reads the description `file` from the blob store `url`, and checks that it
+ * belongs to `cluster`. Errors: those of blob_read. */
+enum hf_err snapshot_read(struct snapshot *snapshot, const char *url,
+                          const char *file, const char *cluster,
+                          struct hf_error *error);
+/* Computes the SHA-256 of the local copy. Errors: UNAVAILABLE. */
+enum hf_err snapshot_checksum(const struct snapshot *snapshot, uint8_t to[32],
+                              struct hf_error *error);
+/* Checks the local copy against the description. `url` and `file` say where it
+ * is from. Errors: UNAVAILABLE, DAMAGED. */
+enum hf_err snapshot_verify(const struct snapshot *snapshot, const char *url,
+                            const char *file, struct hf_error *error);
+/* Stores the local copy as the newest snapshot. Errors: UNAVAILABLE. */
+enum hf_err snapshot_store(const struct snapshot *snapshot,
+                           const struct cluster_config *config,
+                           struct hf_error *error);
+/* Keeps the snapshot or backup `newest` in `folder`, and the `keep` - 1 before
+ * it, and removes the older ones. Errors: UNAVAILABLE. */
+enum hf_err snapshot_prune(const char *folder, size_t keep, const char *newest,
+                           struct hf_error *error);
+/* If config->server is set, makes the servers that the snapshot has recorded
+ * the members of `config`. Errors: DAMAGED. */
+enum hf_err snapshot_choose_members(const struct snapshot *snapshot,
+                                    struct cluster_config *config,
+                                    struct hf_error *error);
 /*
  * Copies the snapshot `name`, or the newest if that is NULL, into the scratch
  * folder, and verifies its checksum. Call snapshot_clear afterwards, even after

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/lockctl/cluster/backup_setting.h"
 #include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/lockctl.h"
@@ -97,6 +98,8 @@ enum hf_err witnesses_read_config(struct cluster_config *config,
     if (!cluster_config_file_exists())
         return HF_ERR_OK;
     err = cluster_config_read(config, cluster, error);
+    if (!err)
+        backup_setting_add_witness(config);
     if (err != HF_ERR_USAGE)
         return err;
     lockctl_note("%s, so only the arbiters remember its epochs", error->text);
