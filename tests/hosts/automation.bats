@@ -21,6 +21,7 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11 [
     [[ $status != 0 && $output == *'Run the role for all servers'* ]]
     playbook
     on web1 'runuser -u alice -- env -C / HOME=/ lockrun --key=jobs/alice -- true'
+    guide 'Back up the servers'
     # The arbiters check each other every two seconds.
     within 60 on web1 'lockctl doctor'
 }

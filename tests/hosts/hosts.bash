@@ -29,7 +29,7 @@ cgroups() {
 # Starts the hub, a set of namespaces that holds the bridge and the mounts. All machines end
 # with it.
 hub_start() {
-    mkdir "$D/memory"
+    mkdir "$D/memory" "$D/backups"
     unshare --net --mount --pid --fork --kill-child --mount-proc sh -ec '
         ip link add br0 type bridge; ip link set br0 up
         mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs "$0/memory"
@@ -54,7 +54,8 @@ on() {
         PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -e -o pipefail -c "cd; $2"
 }
 
-# power_on NAME: boot a new machine from $root. Wait for it with is_up.
+# power_on NAME: boot a new machine from $root. Wait for it with is_up. All machines share
+# /mnt/backup, which outlives them.
 power_on() {
     local folder=$D/memory/$1-$RANDOM$RANDOM
     hub sh -ec 'name=$1 folder=$2 root=$3; shift 3
@@ -65,6 +66,7 @@ power_on() {
         echo "$name" >"$folder/root/etc/hostname"
         echo $$ >"$folder/../../$name.nspawn"
         exec systemd-nspawn -qb --register=no --keep-unit --console=pipe --link-journal=no \
+            --bind="${folder%/memory/*}/backups:/mnt/backup" \
             --resolv-conf=off --network-bridge=br0 -M "$name" -D "$folder/root"' \
         - "$1" "$folder" "$root" $(cgroups) </dev/null >"$D/$1.log" 2>&1 3>&- &
 }
@@ -101,7 +103,7 @@ build_root() {
     needed=$(for package in "$packages"/holdfast{,-arbiter}_*.deb; do
         dpkg-deb -f "$package" Depends; done | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }' | paste -sd,)
     rm -rf "$1"
-    debian "$1" --include="$needed,cron,curl,dbus,dma,iproute2,openssh-server,openssl" \
+    debian "$1" --include="$needed,age,cron,curl,dbus,dma,iproute2,openssh-server,openssl" \
         --include=procps,python3,systemd-sysv
 }
 

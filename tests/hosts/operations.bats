@@ -19,6 +19,7 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
     exits 78 'arbiter.yaml belongs to another set-up' s1 'arbiter join s1.join'
     on s1 'test ! -e /etc/holdfast/etcd; rm /etc/holdfast/arbiter.yaml'
     guide 'Set up'
+    guide 'Back up the servers'
     for name in s1 s2 s3; do
         on $name 'systemctl is-enabled holdfast-etcd.service; systemctl is-enabled holdfast-snapshot.timer'
     done
@@ -122,7 +123,7 @@ has_cron_run() { runs_of job | grep .; }
 @test "all data of etcd is destroyed, and restored" {
     # No job runs any more, so shorten the time for which a restore waits for old leases.
     on s1 'sed -i "s/longest_ttl: 10m/longest_ttl: 5s/" /etc/holdfast/clusters.yaml'
-    within 120 on s1 'systemctl start holdfast-snapshot.service || { sleep 2; false; }'
+    on s1 'systemctl start holdfast-snapshot.service'
     for name in s1 s2 s3; do
         on $name 'systemctl stop holdfast-etcd; rm -r /var/lib/holdfast-etcd/member'
     done

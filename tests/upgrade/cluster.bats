@@ -25,7 +25,8 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
         tar -c holdfast{,-arbiter,-etcd}_*.deb | on $name 'tar -x; dpkg -i *.deb'
     done
     tar -c holdfast_*.deb | on web1 'tar -x; dpkg -i *.deb'
-    guide 'Set up'
+    # The snapshot of version 0.9.0 does not wait for its server to be ready.
+    within 300 guide 'Set up'
     guide 'Enroll a host'
     becomes_healthy
 }
@@ -94,6 +95,7 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
 }
 
 @test "the long job has kept its lock, and passes it on to the waiter" {
+    guide 'Back up the servers'
     becomes_healthy
     job_lives
     on web1 'test ! -e waiter.token; touch end'
