@@ -112,7 +112,7 @@ bool hf_acquire_prepare_run(struct hf_op *op)
 
 bool hf_acquire_is_job(const struct hf_op *op)
 {
-    return op->request && hf_job_records_grant(&op->request->in.acquire.holder);
+    return op->request && op->request->in.acquire.holder.run.started_ms;
 }
 
 /* Get the job's record without the starts that both clocks put in the future.
@@ -184,7 +184,8 @@ bool hf_acquire_put_job(struct hf_op *op)
 
     hf_assert(!hf_acquire_job_refuses(op));
     hf_value_clear(&op->job.value);
-    if (!hf_acquire_is_job(op) || hf_job_has_no_room(op))
+    if (!hf_job_grant_puts_record(who, op->job.revision != 0) ||
+        hf_job_has_no_room(op))
         return true;
     get_job(op, &job);
     hf_job_grant(&job, who);

@@ -14,7 +14,7 @@
  */
 bool hf_acquire_prepare_run(struct hf_op *op);
 
-/* Return whether our grant writes the job's record. False if the client has
+/* Return whether our grant may write the job's record. False if the client has
  * gone. */
 bool hf_acquire_is_job(const struct hf_op *op);
 

@@ -144,6 +144,7 @@ void hf_core_free(struct hf_core *core)
     hf_spaces_clear(core);
     hf_memo_clear(&core->memo);
     hf_job_index_clear(&core->jobs);
+    free(core->lost_shares.items);
     free(core->seal.freezes.list);
     hf_timers_clear(&core->timers);
     hf_buf_clear(&core->trace);

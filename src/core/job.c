@@ -102,19 +102,23 @@ static void count_failure(struct hf_job *job)
         job->failures++;
 }
 
+void hf_job_set_lost(struct hf_job *job, const struct hf_job_start *start)
+{
+    job->last = (struct hf_hold_info){.who = hf_holder_of_start(start)};
+    job->output[0] = '\0';
+    count_failure(job);
+}
+
 void hf_job_lose_run(struct hf_job *job)
 {
     if (!job->unfinished.run.started_ms)
         return;
-    job->last =
-        (struct hf_hold_info){.who = hf_holder_of_start(&job->unfinished)};
-    job->output[0] = '\0';
+    hf_job_set_lost(job, &job->unfinished);
     job->unfinished = no_start;
     job->healthy_ms = 0;
-    count_failure(job);
 }
 
-void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
+struct hf_job_start hf_job_start_of(const struct hf_holder *who)
 {
     struct hf_job_start start = {
         .run = who->run, .pid = who->pid, .uid = who->uid};
@@ -122,6 +126,15 @@ void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
     memcpy(start.identity, who->identity, sizeof(start.identity));
     memcpy(start.host, who->host, sizeof(start.host));
     memcpy(start.program, who->program, sizeof(start.program));
+    return start;
+}
+
+void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
+{
+    struct hf_job_start start = hf_job_start_of(who);
+
+    if (!hf_job_records_grant(who))
+        return;
     if (!is_same_run(&job->unfinished.run, &who->run))
         hf_job_lose_run(job);
     job->unfinished = start;

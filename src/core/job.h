@@ -67,6 +67,14 @@ static inline bool hf_job_records_grant(const struct hf_holder *who)
     return who->run.started_ms && who->mode == HF_EXCLUSIVE;
 }
 
+/* Return whether a grant to `who` puts the job's record. A shared run only
+ * creates it, so that there is a place for its loss (core/lost_share.h). */
+static inline bool hf_job_grant_puts_record(const struct hf_holder *who,
+                                            bool has_record)
+{
+    return hf_job_records_grant(who) || (who->run.started_ms && !has_record);
+}
+
 /* Return whether a write for this run must survive a power cut. */
 static inline bool hf_job_needs_sync(const struct hf_job_run *run)
 {
@@ -96,6 +104,12 @@ bool hf_job_is_duplicate(const struct hf_job *job,
 /* Return whether `who` has another program, user or length of period than the
  * run that counts. */
 bool hf_job_is_other(const struct hf_job *job, const struct hf_holder *who);
+
+/* Return what a job's record keeps of the start of the run of `who`. */
+struct hf_job_start hf_job_start_of(const struct hf_holder *who);
+
+/* Make the run that began with `start` the last one, and count it as lost. */
+void hf_job_set_lost(struct hf_job *job, const struct hf_job_start *start);
 
 /* Record that the unfinished run, if there is one, is lost. */
 void hf_job_lose_run(struct hf_job *job);

@@ -10,12 +10,14 @@
 #include "core/op.h"
 
 #define PATH_HOLDS HF_PATH_ROOT "hold/"
+#define PATH_SHARES HF_PATH_ROOT "share/"
 /* The pauses let an arbiter serve its clients between two pages, and collect
  * the changes of many commits for one step. */
 #define PAGE_PAUSE hf_span_ms(1)
 #define WATCH_PAUSE hf_span_ms(20)
 
-enum { LOAD, CHECK_LEASES, WATCH };
+/* After LOAD, an arbiter stays in WATCH. A tool goes through the others. */
+enum { LOAD, WATCH, CHECK_LEASES, READ_SHARE, CHECK_SHARE, READ_ENDED_SHARES };
 enum { READ_JOBS, READ_HOLDS };
 enum { PAGE = 256 };
 
@@ -41,6 +43,17 @@ bool hf_job_entry_is_held(const struct hf_job_entry *entry)
 {
     return entry->holder_lease &&
            memcmp(entry->run_id, entry->holder_run_id, HF_GRANT_ID_SIZE) == 0;
+}
+
+enum hf_err hf_job_entry_decode(const struct hf_job_entry *entry,
+                                struct hf_job *job)
+{
+    struct hf_record record = {.value = hf_bytes_of(entry->record)};
+    char path[HF_PATH_SIZE];
+
+    hf_path_of(path, "job", entry->key);
+    record.key = hf_bytes_of(path);
+    return hf_job_decode(&record, job);
 }
 
 void hf_job_index_clear(struct hf_job_index *index)
@@ -78,9 +91,10 @@ static struct hf_job_entry *find(const struct hf_job_index *index,
 /* Copy `text` to *room, advance *room past it, and return the copy. */
 static const char *append(char **room, const char *text)
 {
-    char *copy = *room;
+    size_t size = strlen(text) + 1;
+    char *copy = memcpy(*room, text, size);
 
-    *room = mempcpy(copy, text, strlen(text) + 1);
+    *room += size;
     return copy;
 }
 
@@ -121,23 +135,19 @@ static struct hf_job_entry *new_entry(struct hf_job *job)
     return entry;
 }
 
-/* Add or replace the entry for a job's record. Returns false if out of memory.
- */
-static bool put_job(struct hf_job_index *index, const struct hf_record *record)
+/* Add or replace the entry for `job`. Returns false if out of memory. */
+static bool put_entry(struct hf_job_index *index, struct hf_job *job,
+                      uint64_t changed)
 {
     struct hf_job_entry *entry, *old;
-    struct hf_job job;
     size_t at;
 
-    if (hf_job_decode(record, &job) == HF_ERR_NOMEM ||
-        !HF_ARRAY_RESERVE(index->entries, index->count, index->capacity))
+    if (!HF_ARRAY_RESERVE(index->entries, index->count, index->capacity))
         return false;
-    /* Holdfast has not written a record whose path has no valid key. */
-    if (!job.last.key[0])
-        return true;
-    entry = new_entry(&job);
+    entry = new_entry(job);
     if (!entry)
         return false;
+    entry->changed = changed;
     old = find(index, entry->key, &at);
     if (old) {
         memcpy(entry->holder_run_id, old->holder_run_id, HF_GRANT_ID_SIZE);
@@ -149,6 +159,18 @@ static bool put_job(struct hf_job_index *index, const struct hf_record *record)
     }
     index->entries[at] = entry;
     return true;
+}
+
+/* Add or replace the entry for a job's record. Returns false if out of memory.
+ */
+static bool put_job(struct hf_job_index *index, const struct hf_record *record)
+{
+    struct hf_job job;
+
+    if (hf_job_decode(record, &job) == HF_ERR_NOMEM)
+        return false;
+    /* Holdfast has not written a record whose path has no valid key. */
+    return !job.last.key[0] || put_entry(index, &job, record->changed);
 }
 
 /* Apply a change if it is that of a job. Returns false if out of memory. */
@@ -196,6 +218,64 @@ static bool change_hold(struct hf_core *core, const struct hf_change *change)
     return err != HF_ERR_NOMEM;
 }
 
+/* ---- shared runs --------------------------------------------------------- */
+
+/* Describe a share as lost at `revision`. The key is left empty if the share is
+ * not that of a job. Returns false if out of memory. */
+static bool describe_share(const struct hf_core *core,
+                           const struct hf_record *share, uint64_t revision,
+                           struct hf_lost_share *to)
+{
+    struct hf_hold_info info;
+    struct hf_error ignored;
+    enum hf_err err = hf_record_info(share, &info, &ignored);
+
+    *to = (struct hf_lost_share){.revision = revision,
+                                 .identity = core->jobs.identity};
+    if (!err && info.who.run.started_ms) {
+        memcpy(to->key, info.key, sizeof(to->key));
+        to->start = hf_job_start_of(&info.who);
+    }
+    return err != HF_ERR_NOMEM;
+}
+
+/* An arbiter writes a loss to the store. A tool only reads its store, and so
+ * changes the entry. Returns false if out of memory. */
+static bool lose_share(struct hf_core *core, const struct hf_lost_share *lost)
+{
+    size_t at;
+    const struct hf_job_entry *entry = find(&core->jobs, lost->key, &at);
+    struct hf_job job;
+
+    if (!entry || entry->facts.is_damaged)
+        return true;
+    if (core->options.in_arbiter)
+        return hf_lost_share_record(core, lost);
+    if (hf_job_entry_decode(entry, &job))
+        return false;
+    if (!hf_lost_share_apply(lost, &job, entry->changed))
+        return true;
+    memcpy(job.last.key, lost->key, sizeof(job.last.key));
+    return put_entry(&core->jobs, &job, entry->changed);
+}
+
+/* Apply a change if a share has ended with its lease. Returns false if out of
+ * memory. */
+static bool change_share(struct hf_core *core, const struct hf_change *change)
+{
+    /* A store without a server may remove a share long after its run has died,
+     * so there the loss is dated by the grant. */
+    uint64_t revision =
+        core->options.in_arbiter ? change->revision : change->record.changed;
+    struct hf_lost_share lost;
+
+    if (!change->by_lease ||
+        !hf_bytes_has_prefix(change->record.key, hf_bytes_of(PATH_SHARES)))
+        return true;
+    return describe_share(core, &change->record, revision, &lost) &&
+           lose_share(core, &lost);
+}
+
 /* ---- the loader ---------------------------------------------------------- */
 
 static void end_loader(struct hf_op *op)
@@ -241,7 +321,81 @@ static void watch(struct hf_op *op)
     hf_send(op->core, op, &op->txn.send);
 }
 
-/* Ask for the lease of the next job that is held, or end if there is none. */
+/* Read the changes of shares since the revision `after`, or end if that is the
+ * latest. */
+static void read_ended_shares(struct hf_op *op, uint64_t after)
+{
+    struct hf_store_request *store = &op->txn.send.store;
+    struct hf_job_index *index = &op->core->jobs;
+
+    if (after >= index->revision) {
+        index->is_loaded = true;
+        end_loader(op);
+        return;
+    }
+    hf_store_request_clear(store);
+    store->kind = HF_STORE_WATCH;
+    store->prefix = hf_bytes_of(PATH_SHARES);
+    store->after = after;
+    store->until = index->revision;
+    op->state = READ_ENDED_SHARES;
+    hf_op_send(op, &op->txn.send);
+}
+
+static bool take_ended_shares(struct hf_op *op)
+{
+    const struct hf_store_request *store = &op->txn.send.store;
+
+    for (size_t i = 0; i < store->change_count; i++) {
+        if (!change_share(op->core, &store->changes[i]))
+            return false;
+    }
+    read_ended_shares(op, store->outcome == HF_OUTCOME_REFUSED
+                              ? MAX(store->compacted, store->after + 1)
+                              : store->revision);
+    return true;
+}
+
+static void read_next_share(struct hf_op *op)
+{
+    hf_txn_begin(&op->txn);
+    hf_txn_range(&op->txn, HF_THEN, PATH_SHARES, op->u.job_loader.share_path,
+                 1);
+    op->state = READ_SHARE;
+    hf_op_send(op, &op->txn.send);
+}
+
+static bool take_share(struct hf_op *op)
+{
+    const struct hf_action_result *found = hf_txn_list_of(&op->txn, 0);
+    const struct hf_record *share = found->records;
+
+    /* Holdfast writes no path that is too long to continue from. */
+    if (!found->record_count || share->key.size >= HF_PATH_SIZE) {
+        read_ended_shares(op, 0);
+        return true;
+    }
+    if (!describe_share(op->core, share, share->changed,
+                        &op->u.job_loader.share))
+        return false;
+    snprintf(op->u.job_loader.share_path, HF_PATH_SIZE, "%.*s",
+             (int)share->key.size, share->key.data);
+    op->state = CHECK_SHARE;
+    (void)hf_op_lease_request(op, HF_STORE_LEASE_SHOW, share->lease);
+    hf_op_send(op, &op->txn.send);
+    return true;
+}
+
+static bool take_lease_of_share(struct hf_op *op)
+{
+    if (hf_lease_is_dead(&op->txn.send.store) &&
+        !lose_share(op->core, &op->u.job_loader.share))
+        return false;
+    read_next_share(op);
+    return true;
+}
+
+/* Ask for the lease of the next job that is held, or go on to the shares. */
 static void check_next_lease(struct hf_op *op)
 {
     struct hf_job_index *index = &op->core->jobs;
@@ -250,8 +404,7 @@ static void check_next_lease(struct hf_op *op)
     while (*next < index->count && !hf_job_entry_is_held(index->entries[*next]))
         (*next)++;
     if (*next == index->count) {
-        index->is_loaded = true;
-        end_loader(op);
+        read_next_share(op);
         return;
     }
     op->state = CHECK_LEASES;
@@ -324,12 +477,33 @@ static bool take_changes(struct hf_op *op)
             return false;
     }
     for (size_t i = 0; i < store->change_count; i++) {
-        if (!change_hold(op->core, &store->changes[i]))
+        if (!change_hold(op->core, &store->changes[i]) ||
+            !change_share(op->core, &store->changes[i]))
             return false;
     }
     op->core->jobs.revision = store->revision;
     pause_before(op, WATCH, WATCH_PAUSE);
     return true;
+}
+
+/* Use the store's answer, and go on. Returns false if out of memory. */
+static bool take_answer(struct hf_op *op)
+{
+    switch (op->state) {
+    case LOAD:
+        return take_page(op);
+    case WATCH:
+        return take_changes(op);
+    case CHECK_LEASES:
+        take_lease(op);
+        return true;
+    case READ_SHARE:
+        return take_share(op);
+    case CHECK_SHARE:
+        return take_lease_of_share(op);
+    default:
+        return take_ended_shares(op);
+    }
 }
 
 static void answer(struct hf_op *op, struct hf_send *send)
@@ -340,14 +514,12 @@ static void answer(struct hf_op *op, struct hf_send *send)
     if (outcome == HF_OUTCOME_FAILED || outcome == HF_OUTCOME_UNKNOWN) {
         index->error = send->store.error;
         end_loader(op);
-    } else if (op->state == CHECK_LEASES) {
-        take_lease(op);
-    } else if (outcome == HF_OUTCOME_REFUSED) {
+    } else if (outcome == HF_OUTCOME_REFUSED && op->state <= WATCH) {
         /* The store no longer has the changes that we need. */
         hf_job_index_clear(index);
         op->u.job_loader.after[0] = '\0';
         pause_before(op, LOAD, WATCH_PAUSE);
-    } else if (!(op->state == LOAD ? take_page(op) : take_changes(op))) {
+    } else if (!take_answer(op)) {
         set_no_memory(index);
         end_loader(op);
     }

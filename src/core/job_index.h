@@ -20,6 +20,7 @@ struct hf_op;
 struct hf_job_entry {
     struct hf_job_facts facts;
     bool has_output;
+    uint64_t changed; /* the revision of the record's last change */
     /* The run ids of the unfinished run, and of the exclusive holder. */
     uint8_t run_id[HF_GRANT_ID_SIZE];
     uint8_t holder_run_id[HF_GRANT_ID_SIZE];
@@ -67,6 +68,10 @@ size_t hf_job_index_seek(const struct hf_job_index *index, const char *key);
 
 /* Return whether the unfinished run of the job still holds its key. */
 bool hf_job_entry_is_held(const struct hf_job_entry *entry);
+
+/* Decode the entry's record, as hf_job_decode does. */
+enum hf_err hf_job_entry_decode(const struct hf_job_entry *entry,
+                                struct hf_job *job);
 
 /* Free all entries. */
 void hf_job_index_clear(struct hf_job_index *index);

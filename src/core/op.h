@@ -24,6 +24,7 @@
 #include "core/core.h"
 #include "core/job_index.h"
 #include "core/job_store.h"
+#include "core/lost_share.h"
 #include "core/memo.h"
 #include "core/quota.h"
 #include "core/record.h"
@@ -290,7 +291,11 @@ struct hf_op {
         struct {
             char after[HF_KEY_SIZE]; /* the last key that was loaded */
             size_t next;             /* the entry whose lease is checked */
+            /* The share whose lease is checked, and its path. */
+            struct hf_lost_share share;
+            char share_path[HF_PATH_SIZE];
         } job_loader;
+        struct hf_lost_share lost_share;
         struct {
             unsigned retries;
         } output;
@@ -384,6 +389,7 @@ struct hf_core {
     struct hf_seal seal;
     struct hf_memo memo;
     struct hf_job_index jobs;
+    struct hf_lost_shares lost_shares;
     struct {
         bool is_running;
         struct hf_time next_at;    /* No sweep starts before this time. */

@@ -80,14 +80,12 @@ static bool add_job(struct hf_op *op, const struct hf_job_entry *entry)
 {
     const struct hf_core_options *options = &op->core->options;
     struct hf_jobs_out *out = &op->request->out.jobs;
-    struct hf_record record = {.value = hf_bytes_of(entry->record)};
     char path[HF_PATH_SIZE];
     struct hf_job_info *info;
     struct hf_job job;
 
     hf_path_of(path, "job", entry->key);
-    record.key = hf_bytes_of(path);
-    if (hf_job_decode(&record, &job) == HF_ERR_NOMEM ||
+    if (hf_job_entry_decode(entry, &job) == HF_ERR_NOMEM ||
         !HF_ARRAY_RESERVE(out->items, out->count, op->u.job_list.capacity))
         return false;
     info = &out->items[out->count++];

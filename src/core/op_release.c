@@ -103,7 +103,7 @@ static void remember_job(struct hf_op *op, const struct hf_record *record)
 static bool put_job(struct hf_op *op, const struct hf_holder *next)
 {
     const struct hf_release *release = &op->u.release;
-    bool grants = next && hf_job_records_grant(next);
+    bool grants = next && hf_job_grant_puts_record(next, op->job.revision != 0);
     bool ends = release->ends_run && !release->skips_job;
     struct hf_job job;
 

@@ -109,7 +109,7 @@ static bool may_hand_to(const struct hf_op *op, const struct hf_holder *who)
 {
     struct hf_job job;
 
-    if (!hf_job_records_grant(who))
+    if (!hf_job_grant_puts_record(who, op->job.revision != 0))
         return true;
     if (op->u.release.skips_job || op->job.is_damaged)
         return false;

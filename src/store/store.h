@@ -464,7 +464,8 @@ struct hf_store_request {
     struct hf_bytes prefix;
     uint64_t after;
     /* For WATCH: a revision, or 0 for none. If no matching change exists up to
-     * this revision, the store may give an answer that has no changes. */
+     * this revision, the store may give an answer that has no changes. A local
+     * store does so as soon as it has reached the revision. */
     uint64_t until;
     /* For WATCH: a hint that `prefix` is one whole key, which existed at the
      * revision `after`, and that the caller only wants to be woken when the key

@@ -448,6 +448,24 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     within 60 exits 1 't/n/k: its last run failed' lockctl jobs --check
 }
 
+@test "a lost shared run is recorded once by two arbiters, and raises the alert" {
+    local session
+    begin
+    mkdir "$D/other"
+    socket=$D/other/socket serve --etcd-state="$D/other"
+    lockctl --store="unix:$D/other/socket" jobs
+    answers 201 POST /v1/locks/t/n/k \
+        "{\"mode\":\"shared\",\"ttl_ms\":600000,\"started_ms\":${EPOCHSECONDS}000}"
+    session=$(member session <"$D/body")
+    lockrun --key=t/n/k --shared -- true
+    lockctl jobs --check
+    answers 204 DELETE "/v1/sessions/$session"
+    within 60 prints 'holdfast_jobs{state="lost"} 1' ask GET /metrics
+    ctl get /holdfast/kv/holdfast/job/t/n/k | grep '"failures":1\b'
+    lockctl forget t/n/k
+    lockctl jobs --check
+}
+
 @test "a release without an outcome hides no failure, and a success does" {
     begin
     exits 3 '' lockrun --key=t/n/fails -- sh -c 'exit 3'

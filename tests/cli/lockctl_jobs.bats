@@ -78,6 +78,32 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     within 30 says local/default/k lockctl jobs --failed
 }
 
+@test "a shared run that dies is lost, also while others go on, until the job succeeds" {
+    holds a t/k --shared --ttl 5s
+    first=$started
+    holds b t/k --shared
+    [ -z "$(lockctl jobs --failed)" ]
+    kill -9 "$first"
+    within 30 says 't/k  lost' lockctl jobs
+    # This removes the dead share from a local store.
+    lockrun --key t/k -n -E 0 false
+    says 't/k  lost' lockctl jobs
+    ends b "$started"
+    lockctl jobs --check
+}
+
+@test "a success in one slot hides neither the loss nor the failure of another" {
+    holds a t/k --slots 1
+    first=$started
+    holds b t/k --slots 2 --ttl 5s
+    run lockrun --key t/k --slots 3 -- false
+    kill -9 "$started"
+    within 30 says 't/k/slot-2  lost' lockctl jobs
+    ends a "$first"
+    run lockctl jobs --check t/k
+    [[ "$status $output" == '1 '*'slot-3: '*'exit 1'*'slot-2: '*'died or lost'* ]]
+}
+
 @test "a job whose script was deleted has failed, under the key that it had" {
     cd "$D"
     for command in ./job "$D/job x" 'job x'; do

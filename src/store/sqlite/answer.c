@@ -147,6 +147,13 @@ static bool read_changes(struct hf_db *db, struct hf_store_request *watch,
     return watch->change_count != 0;
 }
 
+static bool has_reached_end(const struct hf_db *db,
+                            const struct hf_store_request *watch)
+{
+    return db->store.traits.local && watch->until &&
+           watch->until <= db->meta.revision;
+}
+
 static bool has_answer(struct hf_db *db, struct hf_store_request *watch)
 {
     uint64_t after =
@@ -161,7 +168,7 @@ static bool has_answer(struct hf_db *db, struct hf_store_request *watch)
         return true;
     }
     if (watch->wake == HF_WAKE_NOT || !db->store.traits.local)
-        return read_changes(db, watch, after);
+        return read_changes(db, watch, after) || has_reached_end(db, watch);
     /* If the caller only wants to be woken (`wake` in store.h), check the
      * watched key instead of reading the history. With many processes waiting
      * for a lock, each would otherwise read the changes of all the others. */
