@@ -333,6 +333,11 @@ static void update_job(struct usage *usage, struct usage_account *account,
         move_job(job, &job->charge->account->succeeded_jobs);
     else
         move_job(job, &job->charge->account->other_jobs);
+    /* The record of a failed or lost run never expires, so it must go on
+     * counting. */
+    if (job->list == &job->charge->account->other_jobs &&
+        kind != HF_REQUEST_FORGET)
+        hf_timers_set(&usage->timers, &job->charge->timer, HF_TIME_NEVER);
 }
 
 static bool has_written_job(const struct hf_request *request)

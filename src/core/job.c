@@ -224,6 +224,7 @@ bool hf_job_may_evict(const struct hf_job *job, int64_t now_ms)
 
 bool hf_job_has_expired(const struct hf_job *job, int64_t now_ms)
 {
-    return hf_job_may_evict(job, now_ms) && !job->healthy_ms &&
+    return hf_job_may_evict(job, now_ms) && !job->failures &&
+           !job->unfinished.run.started_ms &&
            job->written_ms + HF_JOB_KEPT_MS < now_ms;
 }

@@ -11,7 +11,8 @@
 
 #include "api/request.h"
 
-/* How long the record of a job that is not expected stays without a run. */
+/* How long the record of a healthy job that is not expected stays without a
+ * run. */
 #define HF_JOB_KEPT_MS (40 * HF_PERIOD_DAY)
 /* A service never exits with success. So its failures are over once it has held
  * the key for this long. */
@@ -133,7 +134,7 @@ int64_t hf_job_period_end_ms(const struct hf_job_run *run);
 bool hf_job_may_evict(const struct hf_job *job, int64_t now_ms);
 
 /* Return whether the record may be evicted, is older than HF_JOB_KEPT_MS, and
- * is not that of a service which may still be running. */
+ * has neither a failure nor a run that is unfinished or lost. */
 bool hf_job_has_expired(const struct hf_job *job, int64_t now_ms);
 
 #endif

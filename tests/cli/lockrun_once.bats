@@ -152,7 +152,7 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
 }
 
 # bats test_tags=embedded:files,dynamic:clock
-@test "records go after 40 days without a run, unless their jobs are expected" {
+@test "records go after 40 days without a run, unless their jobs are expected, failed or lost" {
     records() {
         python3 -c 'import sqlite3, sys
 keys = sqlite3.connect("store/db").execute("SELECT key FROM record")
@@ -160,10 +160,13 @@ print(sum(key.startswith(sys.argv[1].encode()) for key, in keys))' "holdfast/job
     }
     for n in {1..20}; do lockrun --key=t/old/$n -- true; done
     lockrun --key=t/expected/k --expect-every=100d -- true
+    run lockrun --key=t/bad/failed -- false
+    run sh -c 'exec lockrun --key=t/bad/lost -- sh -c "kill -9 $$; exec sleep 600"'
     for n in 1 2 3; do "$with_clock" +39d lockrun --key=t/recent/$n -- true; done
     [ "$(records t/old/)" = 20 ]
     for n in 1 2 3; do "$with_clock" +41d lockrun --key=t/new/$n -- true; done
     [ "$(records t/old/) $(records t/expected/) $(records t/recent/)" = '0 1 3' ]
+    [ "$(records t/bad/)" = 2 ]
 }
 
 @test "what cannot run once is refused, and the old options name their successor" {
