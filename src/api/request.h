@@ -922,7 +922,7 @@ static inline bool hf_job_is_problem(int state)
 enum {
     HF_JOBS_PAGE = 100, /* So many jobs always fit into an arbiter's answer. */
     /* Clocks that differ by more than this cannot tell what is overdue. */
-    HF_DUE_SKEW_MS = 60000,
+    HF_DUE_SKEW_MS = 3000,
     HF_OUTPUT_SIZE = 4096 + 1
 };
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "core/op.h"
@@ -43,6 +44,21 @@ bool hf_job_entry_is_held(const struct hf_job_entry *entry)
 {
     return entry->holder_lease &&
            memcmp(entry->run_id, entry->holder_run_id, HF_GRANT_ID_SIZE) == 0;
+}
+
+struct hf_due hf_job_entry_due(const struct hf_core *core,
+                               const struct hf_job_entry *entry)
+{
+    int64_t known_ms =
+        hf_time_since(core->now, entry->due_seen_at).ns / 1000000;
+    int64_t seen_ms = core->wall.ns / 1000000 - known_ms;
+    struct hf_due due = entry->facts.due;
+
+    if (due.every_ms && known_ms > due.every_ms) {
+        due.since_ms = MIN(due.since_ms, seen_ms);
+        due.ok_ms = MIN(due.ok_ms, seen_ms);
+    }
+    return due;
 }
 
 enum hf_err hf_job_entry_decode(const struct hf_job_entry *entry,
@@ -136,9 +152,10 @@ static struct hf_job_entry *new_entry(struct hf_job *job)
 }
 
 /* Add or replace the entry for `job`. Returns false if out of memory. */
-static bool put_entry(struct hf_job_index *index, struct hf_job *job,
+static bool put_entry(struct hf_core *core, struct hf_job *job,
                       uint64_t changed)
 {
+    struct hf_job_index *index = &core->jobs;
     struct hf_job_entry *entry, *old;
     size_t at;
 
@@ -148,10 +165,14 @@ static bool put_entry(struct hf_job_index *index, struct hf_job *job,
     if (!entry)
         return false;
     entry->changed = changed;
+    entry->due_seen_at = core->now;
     old = find(index, entry->key, &at);
     if (old) {
         memcpy(entry->holder_run_id, old->holder_run_id, HF_GRANT_ID_SIZE);
         entry->holder_lease = old->holder_lease;
+        if (old->facts.due.ok_ms == job->due.ok_ms &&
+            old->facts.due.since_ms == job->due.since_ms)
+            entry->due_seen_at = old->due_seen_at;
         free(old);
     } else {
         memmove(&index->entries[at + 1], &index->entries[at],
@@ -163,27 +184,27 @@ static bool put_entry(struct hf_job_index *index, struct hf_job *job,
 
 /* Add or replace the entry for a job's record. Returns false if out of memory.
  */
-static bool put_job(struct hf_job_index *index, const struct hf_record *record)
+static bool put_job(struct hf_core *core, const struct hf_record *record)
 {
     struct hf_job job;
 
     if (hf_job_decode(record, &job) == HF_ERR_NOMEM)
         return false;
     /* Holdfast has not written a record whose path has no valid key. */
-    return !job.last.key[0] || put_entry(index, &job, record->changed);
+    return !job.last.key[0] || put_entry(core, &job, record->changed);
 }
 
 /* Apply a change if it is that of a job. Returns false if out of memory. */
-static bool change_job(struct hf_job_index *index,
-                       const struct hf_change *change)
+static bool change_job(struct hf_core *core, const struct hf_change *change)
 {
+    struct hf_job_index *index = &core->jobs;
     char key[HF_KEY_SIZE];
     size_t at;
 
     if (!key_of(&change->record, HF_PATH_JOBS, key))
         return true;
     if (!change->is_delete)
-        return put_job(index, &change->record);
+        return put_job(core, &change->record);
     if (find(index, key, &at)) {
         free(index->entries[at]);
         memmove(&index->entries[at], &index->entries[at + 1],
@@ -256,7 +277,7 @@ static bool lose_share(struct hf_core *core, const struct hf_lost_share *lost)
     if (!hf_lost_share_apply(lost, &job, entry->changed))
         return true;
     memcpy(job.last.key, lost->key, sizeof(job.last.key));
-    return put_entry(&core->jobs, &job, entry->changed);
+    return put_entry(core, &job, entry->changed);
 }
 
 /* Apply a change if a share has ended with its lease. Returns false if out of
@@ -445,7 +466,7 @@ static bool take_page(struct hf_op *op)
             memcpy(after, holds_end, HF_KEY_SIZE);
             break;
         }
-        if (!put_job(index, &jobs->records[taken]))
+        if (!put_job(op->core, &jobs->records[taken]))
             return false;
     }
     for (size_t i = 0; i < holds->record_count; i++) {
@@ -473,7 +494,7 @@ static bool take_changes(struct hf_op *op)
     const struct hf_store_request *store = &op->txn.send.store;
 
     for (size_t i = 0; i < store->change_count; i++) {
-        if (!change_job(&op->core->jobs, &store->changes[i]))
+        if (!change_job(op->core, &store->changes[i]))
             return false;
     }
     for (size_t i = 0; i < store->change_count; i++) {

@@ -20,6 +20,8 @@ struct hf_op;
 struct hf_job_entry {
     struct hf_job_facts facts;
     bool has_output;
+    /* When the index first had the time from which facts.due counts. */
+    struct hf_time due_seen_at;
     uint64_t changed; /* the revision of the record's last change */
     /* The run ids of the unfinished run, and of the exclusive holder. */
     uint8_t run_id[HF_GRANT_ID_SIZE];
@@ -68,6 +70,14 @@ size_t hf_job_index_seek(const struct hf_job_index *index, const char *key);
 
 /* Return whether the unfinished run of the job still holds its key. */
 bool hf_job_entry_is_held(const struct hf_job_entry *entry);
+
+/*
+ * Return what is expected of the job. If the index has known its last success
+ * for longer than is expected, the job is overdue, whatever date a fast clock
+ * has given that success. The result then has a date that says so.
+ */
+struct hf_due hf_job_entry_due(const struct hf_core *core,
+                               const struct hf_job_entry *entry);
 
 /* Decode the entry's record, as hf_job_decode does. */
 enum hf_err hf_job_entry_decode(const struct hf_job_entry *entry,

@@ -88,6 +88,7 @@ static bool add_job(struct hf_op *op, const struct hf_job_entry *entry)
     if (hf_job_entry_decode(entry, &job) == HF_ERR_NOMEM ||
         !HF_ARRAY_RESERVE(out->items, out->count, op->u.job_list.capacity))
         return false;
+    job.due = hf_job_entry_due(op->core, entry);
     info = &out->items[out->count++];
     hf_job_describe(&job, hf_job_entry_is_held(entry),
                     hf_freeze_find(op->core, entry->key), out->now_ms, info);
@@ -107,12 +108,13 @@ static bool examine(struct hf_op *op, const struct hf_job_entry *entry)
 {
     const struct hf_jobs_in *in = &op->request->in.jobs;
     struct hf_jobs_out *out = &op->request->out.jobs;
+    struct hf_job_facts facts = entry->facts;
     enum hf_job_state state;
 
     if (strcmp(entry->key, in->after) == 0 || !matches(op, entry))
         return true;
-    state = hf_job_state_of(&entry->facts, hf_job_entry_is_held(entry),
-                            out->now_ms);
+    facts.due = hf_job_entry_due(op->core, entry);
+    state = hf_job_state_of(&facts, hf_job_entry_is_held(entry), out->now_ms);
     if (!in->after[0])
         out->totals[state]++;
     if (!op->u.job_list.lists[state])

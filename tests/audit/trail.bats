@@ -255,13 +255,35 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
 @test "the wrong clock of an arbiter does not hide an overdue job" {
     begin
     mkdir "$D/fast" "$D/slow"
-    socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=500 serve --etcd-state="$D/fast"
-    socket=$D/slow/socket LD_PRELOAD=$shim SHIM_AHEAD=-500 serve --etcd-state="$D/slow"
+    socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=50 serve --etcd-state="$D/fast"
+    socket=$D/slow/socket LD_PRELOAD=$shim SHIM_AHEAD=-50 serve --etcd-state="$D/slow"
     lockrun --store="unix:$D/fast/socket" --key=t/n/a --expect-every=1h -- true
-    lockrun --store="unix:$D/slow/socket" --key=t/n/b --expect-every=5m -- true
+    lockrun --key=t/n/b --expect-every=1s -- true
     exits 1 't/n/a: may be overdue' lockctl jobs --check t/n/a
     exits 0 't/n/a  overdue' lockctl jobs t/n/a
-    exits 1 'jobs may be overdue: the clocks' lockctl --store="unix:$D/slow/socket" jobs --check t/n/b
+    within 20 exits 1 't/n/b: may be overdue' lockctl --store="unix:$D/slow/socket" jobs --check t/n/b
+    lockrun --store="unix:$D/slow/socket" --key=t/n/c --expect-every=5m -- true
+    exits 1 'jobs may be overdue: the clocks' lockctl --store="unix:$D/slow/socket" jobs --check t/n/c
+}
+
+@test "a success that a fast clock has dated stops counting in time, also while a run hangs" {
+    begin
+    mkdir "$D/fast"
+    socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=7 serve --etcd-state="$D/fast"
+    lockrun --store="unix:$D/fast/socket" --key=t/n/k --expect-every=1s -- true
+    settle
+    take t/n/k
+    sleep 5 # until the recorded success is no longer in the future
+    exits 1 'overdue' lockctl jobs --check
+}
+
+@test "a success in any slot counts for the job, and raises no doubt about the clocks" {
+    begin
+    lockrun --key=t/n/k --slots=2 --expect-every=6s -- \
+        sh -c "touch $D/first; until [ -e $D/second ]; do sleep 0.1; done" 3>&- &
+    within 60 test -e "$D/first"
+    lockrun --key=t/n/k --slots=2 --expect-every=6s -- sh -c "touch $D/second; sleep 10"
+    lockctl jobs --check
 }
 
 @test "a sink that is filled after a rolling restart gets confirmed times from both arbiters" {
