@@ -181,6 +181,10 @@ void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store);
 bool hf_acquire_handle_refusal(struct hf_op *op,
                                const struct hf_store_request *store);
 
+/* Return whether the key has a hold with our grant id, in whichever session. */
+bool hf_acquire_sees_own_grant(const struct hf_op *op,
+                               const struct hf_acquire_seen *seen);
+
 /*
  * A client may repeat a request whose answer it did not get. If the key already
  * has a hold with our grant id, answer with that hold, and adopt its session if

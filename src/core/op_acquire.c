@@ -584,6 +584,14 @@ static const struct hf_record *find_grant(const struct hf_op *op,
     return found;
 }
 
+bool hf_acquire_sees_own_grant(const struct hf_op *op,
+                               const struct hf_acquire_seen *seen)
+{
+    struct hf_holder who;
+
+    return find_grant(op, seen, &who) != NULL;
+}
+
 /*
  * A hold is ours only if it has both our session and our grant id. A client
  * that has lost its connection repeats the request with the same grant id,

@@ -100,6 +100,8 @@ void hf_wait_enqueue(struct hf_op *op)
     hf_acquire_unless_withdrawn(op);
     if (joins_without_reading(op)) {
         (void)hf_txn_get(&op->txn, HF_THEN, op->paths.wait);
+        (void)hf_txn_get(&op->txn, HF_THEN, op->paths.hold);
+        (void)hf_txn_get(&op->txn, HF_THEN, op->paths.share);
         (void)hf_txn_get(&op->txn, HF_OTHERWISE, op->paths.epoch);
         (void)hf_txn_get(&op->txn, HF_OTHERWISE, op->paths.session);
     } else {
@@ -139,7 +141,9 @@ void hf_wait_enqueued(struct hf_op *op)
     if (!joins_without_reading(op))
         hf_acquire_get_reads(op, &seen);
     else if (op->txn.branch.held)
-        seen = (struct hf_acquire_seen){.wait = hf_txn_record(&op->txn, 0)};
+        seen = (struct hf_acquire_seen){.wait = hf_txn_record(&op->txn, 0),
+                                        .hold = hf_txn_record(&op->txn, 1),
+                                        .share = hf_txn_record(&op->txn, 2)};
     else
         seen = (struct hf_acquire_seen){.epoch = hf_txn_record(&op->txn, 0),
                                         .session = hf_txn_record(&op->txn, 1)};
@@ -158,8 +162,9 @@ void hf_wait_enqueued(struct hf_op *op)
     if (!seen.waits) {
         acquire->saw_free = false;
         /* Do not read a long queue now. Only this core's first waiter reads it,
-         * at its first poll. */
-        if (hf_acquire_is_crowded(op))
+         * at its first poll. But if a copy of our request has got the key,
+         * nobody would wake us. */
+        if (hf_acquire_is_crowded(op) && !hf_acquire_sees_own_grant(op, &seen))
             hf_wait_sleep(op);
         else
             hf_acquire_next_step(op);

@@ -48,8 +48,9 @@ empty_advice+=' has no snapshot, run lockctl cluster init NAME'
     advises lockctl epoch advance --dry-run
 }
 
-# takes_hold_of_copy OPENER: a request waits at two arbiters, and the key is passed to the copy
+# takes_hold_of_copy OPENER [CROWD]: a request waits at two arbiters, and the key is passed to the copy
 # whose arbiter has died. OPENER, "arbiter" or "client", opens the session of the other copy.
+# CROWD more requests wait behind it.
 takes_hold_of_copy() {
     local wait="{\"wait_ms\":600000,\"ttl_ms\":600000,\"grant\":\"$(printf %032d 7)\"}" token
     etcd_cluster one 1
@@ -76,14 +77,24 @@ takes_hold_of_copy() {
     polls "$D/second" >/dev/null &
     pids+=($!)
     within 30 eval '[ "$(session_of_waiter)" != "$first" ]'
+    for ((i = 1; i <= ${2:-0}; i++)); do
+        wait=${wait/$(printf %032d 7)/$(printf 1%031d $i)} polls "$socket" >/dev/null &
+        pids+=($!)
+    done
+    has_waiters() { [ "$(ask GET /v1/locks/t/n/k | grep -o '"waiter"' | wc -l)" = "$1" ]; }
+    within 60 has_waiters $((${2:-0} + 1))
     kill -9 "$other"
     answers 204 DELETE "/v1/locks/t/n/k?token=$token"
     within 30 grep -qx 201 "$D/statuses"
-    within 30 eval '! session_of_waiter'
+    within 30 has_waiters "${2:-0}"
 }
 
 @test "a waiter does not wait for the hold that its copy at a dead arbiter has got" {
     takes_hold_of_copy arbiter
+}
+
+@test "a waiter takes the hold of its copy also if the queue is too long to be read" {
+    takes_hold_of_copy arbiter 70
 }
 
 @test "a waiter that takes the hold of its copy leaves the queue, although its session goes on" {
