@@ -683,8 +683,7 @@ static void adopt(struct hf_op *op, const struct hf_record *hold,
                acquire->adopted.lease);
     /* Leave the queue, or the release of this hold would pass the key to a
      * request that has already been answered. */
-    if (acquire->wait_revision)
-        hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
+    hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
     hf_acquire_set_state(op, HF_ACQUIRE_ADOPT);
     hf_op_send(op, &op->txn.send);
 }

@@ -9,6 +9,7 @@
 #include "core/job_store.h"
 #include "core/record.h"
 #include "tests/sim/fleet/records.h"
+#include "tests/sim/fleet/roaming.h"
 #include "tests/sim/fleet/verdict.h"
 
 enum { PATH_SIZE = HF_KEY_SIZE + 128, GRANT_DIGITS = 2 * HF_GRANT_ID_SIZE };
@@ -169,6 +170,55 @@ static void check_grant(const struct etcd_data *data, const Hf__KeyValue *hold,
 
 /* ---- other records ---- */
 
+static void session_in(const Hf__KeyValue *holder, char to[HF_KEY_SIZE])
+{
+    const char *id = member(holder, "session") + strlen("\"");
+    const char *end = rawmemchr(id, '"');
+
+    snprintf(to, HF_KEY_SIZE, "%.*s", (int)(end - id), id);
+}
+
+/* Return the exclusive hold of a session, or NULL unless it has exactly one. */
+static const Hf__KeyValue *only_hold_of(const struct etcd_data *data,
+                                        const char *session)
+{
+    const Hf__KeyValue *hold, *found = NULL;
+    char owner[HF_KEY_SIZE];
+    size_t at = 0;
+
+    while ((hold = etcd_data_next(data, RECORD_HOLD, &at))) {
+        session_in(hold, owner);
+        if (strcmp(owner, session) != 0)
+            continue;
+        if (found)
+            return NULL;
+        found = hold;
+    }
+    return found;
+}
+
+/* The release of the hold would pass the key to a row that is left over. */
+static void check_leftover(const struct etcd_data *data, const char *session)
+{
+    const Hf__KeyValue *hold = only_hold_of(data, session), *row;
+    char key[HF_KEY_SIZE], spare[HF_KEY_SIZE], path[PATH_SIZE];
+
+    if (!hold)
+        return;
+    name_after(RECORD_HOLD, hold, key);
+    snprintf(path, sizeof(path), RECORD_WAIT "%s//%.*s", key, GRANT_DIGITS,
+             grant_id_in(hold));
+    if (etcd_data_get(data, path, etcd_data_revision(data)))
+        verdict_fail("leftover",
+                     "a request stays in the queue of %s after its adoption",
+                     key);
+    row = before_commit(data, path);
+    if (row) {
+        session_in(row, spare);
+        roaming_note_spare(row, spare);
+    }
+}
+
 static void check_adoption(const struct etcd_data *data,
                            const Hf__KeyValue *adopted)
 {
@@ -178,6 +228,7 @@ static void check_adoption(const struct etcd_data *data,
     snprintf(abandoned, sizeof(abandoned), RECORD_ABANDONED "%s", session);
     if (before_commit(data, abandoned))
         verdict_fail("adopted", "the abandoned session %s is adopted", session);
+    check_leftover(data, session);
 }
 
 static void check_epoch(const struct etcd_data *data, const Hf__KeyValue *after)
@@ -238,6 +289,7 @@ void invariants_check_commit(const struct etcd_data *data)
     const Hf__KeyValue *put;
     size_t at = 0;
 
+    roaming_check_commit(data);
     while ((put = etcd_data_next_put(data, &at))) {
         if (has_prefix(put->key, RECORD_HOLD))
             check_grant(data, put, RECORD_HOLD);

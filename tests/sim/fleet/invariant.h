@@ -18,6 +18,8 @@
  *
  * adopted: a session is adopted although its arbiter has abandoned it.
  *
+ * leftover: a request stays in the queue although its hold is adopted.
+ *
  * epoch: the epoch falls, or rises without a seal, or a seal ends without a new
  * epoch.
  *

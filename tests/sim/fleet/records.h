@@ -16,6 +16,7 @@
 /* These are prefixes. */
 #define RECORD_JOB "/holdfast/kv/holdfast/job/"
 #define RECORD_LEASE "/holdfast/lease/"
+#define RECORD_SESSION "/holdfast/kv/holdfast/session/"
 #define RECORD_HOLD "/holdfast/kv/holdfast/hold/"
 #define RECORD_SHARE "/holdfast/kv/holdfast/share/"
 #define RECORD_WAIT "/holdfast/kv/holdfast/wait/"

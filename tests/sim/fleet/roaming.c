@@ -34,6 +34,11 @@ struct client {
     struct hf_sim_random random;
     struct hf_http_client *http;
     char grant[2 * HF_GRANT_ID_SIZE + 1];
+    /* Before this time no copy of the request gives up, and no session of it
+     * expires. */
+    int64_t waits_until;
+    /* The session that must be abandoned before it is closed, or "". */
+    char spare[HF_KEY_SIZE];
 };
 
 static struct host host;
@@ -75,6 +80,52 @@ static void check_waiting(const struct client *client, int64_t sent_at)
                      client->name);
 }
 
+void roaming_note_spare(const Hf__KeyValue *row, const char *session)
+{
+    for (struct client *each = clients; each < clients + CLIENTS; each++) {
+        if (each->grant[0] && memmem(row->value.data, row->value.len,
+                                     each->grant, strlen(each->grant)))
+            snprintf(each->spare, sizeof(each->spare), "%s", session);
+    }
+}
+
+static const Hf__KeyValue *record_of(const struct etcd_data *data,
+                                     const char *prefix, const char *session,
+                                     int64_t revision)
+{
+    char path[2 * HF_KEY_SIZE];
+
+    snprintf(path, sizeof(path), "%s%s", prefix, session);
+    return etcd_data_get(data, path, revision);
+}
+
+static void check_spare(const struct etcd_data *data, const char *spare)
+{
+    int64_t now = etcd_data_revision(data);
+    const Hf__KeyValue *epoch = etcd_data_get(data, RECORD_EPOCH, now);
+    const Hf__KeyValue *session =
+        record_of(data, RECORD_SESSION, spare, now - 1);
+
+    /* An act of an operator may end a session, and rewrites the epoch record.
+     */
+    if (!session || !epoch || epoch->mod_revision > session->create_revision)
+        return;
+    if (!record_of(data, RECORD_SESSION, spare, now) &&
+        !record_of(data, RECORD_ABANDONED, spare, now - 1))
+        verdict_fail(
+            "spare",
+            "a session that has waited is closed without being abandoned: %s",
+            spare);
+}
+
+void roaming_check_commit(const struct etcd_data *data)
+{
+    for (struct client *each = clients; each < clients + CLIENTS; each++) {
+        if (each->spare[0] && world.now < each->waits_until)
+            check_spare(data, each->spare);
+    }
+}
+
 /*
  * Send one request to a random arbiter, and return the HTTP status, or 0 if no
  * answer came. After a 201, *token is the token of the grant.
@@ -111,6 +162,8 @@ static bool acquire(struct client *client, uint64_t *token)
 
     snprintf(client->grant, sizeof(client->grant), "%032" PRIx64,
              hf_sim_random_next(&client->random));
+    client->waits_until = until - SECOND;
+    client->spare[0] = '\0';
     while (world.now < until && !task_is_killed()) {
         int64_t sent_at = world.now;
         int status;

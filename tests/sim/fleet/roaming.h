@@ -5,14 +5,19 @@
  * different sessions, and the key may be passed to any of them.
  *
  * They have a key of their own. The checks of promise.h and invariant.h apply
- * to them, and one more:
+ * to them, and two more:
  *
  * self: while there is no fault, a client is told to keep waiting, although a
  * copy of its request has had the key for some seconds.
+ *
+ * spare: a copy has left the queue to adopt the session of another, and its own
+ * session is closed without being abandoned first. A session that has been in
+ * the queue may have got the key, and been given to the client elsewhere.
  */
 #ifndef TESTS_SIM_FLEET_ROAMING_H
 #define TESTS_SIM_FLEET_ROAMING_H
 
+#include "tests/sim/etcd/data.h"
 #include "tests/sim/fleet/plan.h"
 
 /*
@@ -20,5 +25,11 @@
  * long as the fault lasts. A plan has at most one such fault.
  */
 void roaming_clients(struct fault *fault);
+
+/* Report that an adoption has just deleted `row`, which was of `session`. */
+void roaming_note_spare(const Hf__KeyValue *row, const char *session);
+
+/* Check the latest commit. Call this when `data` has got a new revision. */
+void roaming_check_commit(const struct etcd_data *data);
 
 #endif
