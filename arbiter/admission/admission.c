@@ -450,6 +450,22 @@ enum hf_err admission_check(struct admission *admission,
     return refuse_over_limit(admission, request->caller.identity, limit, error);
 }
 
+void admission_limit_withdrawal(struct admission *admission,
+                                const struct admission_ticket *ticket,
+                                struct hf_request *request)
+{
+    const struct identity_limit *limit =
+        &admission->usage.limits[USAGE_WITHDRAWALS];
+    struct hf_error logged;
+
+    if (request->kind != HF_REQUEST_WITHDRAW ||
+        ticket->account->usage.used[USAGE_WITHDRAWALS] < limit->most)
+        return;
+    request->reached_withdrawals = limit->most;
+    (void)refuse_over_limit(admission, request->caller.identity, limit,
+                            &logged);
+}
+
 const struct shard *admission_make_room(struct admission *admission,
                                         const struct admission_ticket *ticket,
                                         struct hf_request *request,
@@ -865,8 +881,9 @@ static void set_limits(struct admission *admission, unsigned int connections)
         "requests", (unsigned int)options->identity_requests.number};
     used[USAGE_SESSIONS] = (struct identity_limit){
         "sessions", (unsigned int)options->identity_sessions.number};
-    used[USAGE_RECORDS] = used[USAGE_JOBS] = (struct identity_limit){
-        "records", (unsigned int)options->identity_records.number};
+    used[USAGE_RECORDS] = used[USAGE_WITHDRAWALS] = used[USAGE_JOBS] =
+        (struct identity_limit){"records",
+                                (unsigned int)options->identity_records.number};
 }
 
 struct admission *admission_new(const struct arbiter_context *context,

@@ -87,6 +87,11 @@ const struct shard *admission_make_room(struct admission *admission,
                                         const struct admission_ticket *ticket,
                                         struct hf_request *request,
                                         char key[HF_KEY_SIZE]);
+/* If the request is a WITHDRAW for whose record the identity has no room, set
+ * request->reached_withdrawals. The request must still run, to free its key. */
+void admission_limit_withdrawal(struct admission *admission,
+                                const struct admission_ticket *ticket,
+                                struct hf_request *request);
 /* Report that the lock service of `shard` (one of the arbiter's stores) has
  * answered the request of this ticket. This updates the overload detection and
  * the usage of the identity. */

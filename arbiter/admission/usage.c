@@ -385,8 +385,7 @@ const struct identity_limit *usage_check(const struct usage *usage,
          (kind == HF_REQUEST_ACQUIRE && !request->session.id[0])))
         return &usage->limits[USAGE_SESSIONS];
     if (is_full[USAGE_RECORDS] &&
-        (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_FORCE ||
-         kind == HF_REQUEST_WITHDRAW))
+        (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_FORCE))
         return &usage->limits[USAGE_RECORDS];
     return NULL;
 }
@@ -419,7 +418,7 @@ static void add_fixed_lease(struct usage *usage, struct usage_account *account,
     if (!charge)
         return;
     charge->shard = shard;
-    set_amount(charge, USAGE_RECORDS, 1);
+    set_amount(charge, USAGE_WITHDRAWALS, 1);
 }
 
 void usage_update(struct usage *usage, struct usage_account *account,

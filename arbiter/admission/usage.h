@@ -22,7 +22,13 @@ struct identity_limit {
     unsigned int most;
 };
 
-enum usage_kind { USAGE_SESSIONS, USAGE_RECORDS, USAGE_JOBS, USAGES };
+enum usage_kind {
+    USAGE_SESSIONS,
+    USAGE_RECORDS,
+    USAGE_WITHDRAWALS,
+    USAGE_JOBS,
+    USAGES
+};
 
 /* What one identity has in the store. The struct must not be moved or freed
  * while any of its counts is above zero. */

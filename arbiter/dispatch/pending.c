@@ -87,6 +87,8 @@ bool pending_admit(struct dispatcher *dispatcher,
     if (!admission_check(dispatcher->admission, pending->ticket,
                          dispatcher->count, pending->box.request, &error)) {
         make_room_for_job(dispatcher, pending);
+        admission_limit_withdrawal(dispatcher->admission, pending->ticket,
+                                   pending->box.request);
         return true;
     }
     pending_refuse(dispatcher, pending, 0, &error);

@@ -1185,6 +1185,9 @@ struct hf_request {
     /* Set by an arbiter: the caller has as many records of jobs as it may, so
      * this request must not create another. */
     bool is_at_job_limit;
+    /* Set by an arbiter: the limit of withdrawals, if the caller has reached
+     * it. Otherwise 0. */
+    uint32_t reached_withdrawals;
     struct hf_request_box *box; /* the box that owns the request, or NULL */
 
     /* The input; use only the member that belongs to `kind`. A request can be

@@ -12,6 +12,10 @@
  * A copy may also have arrived already. If it has joined the key's queue, the
  * operation deletes its record there. If it has got the key, the operation
  * deletes the hold, unless the client says that it uses that grant.
+ *
+ * If the client has no room for another record, the operation still deletes the
+ * row and the hold, which the client would otherwise go on renewing. It then
+ * fails, so that the client repeats it, and thereby undoes a late copy too.
  */
 #include <string.h>
 
@@ -27,18 +31,6 @@ static const char *hold_path(const struct hf_op *op)
                                                   : op->paths.hold;
 }
 
-static void withdraw_start(struct hf_op *op)
-{
-    if (!hf_policy_has_valid_key(op))
-        return;
-    hf_policy_make_grant_id(op, op->request->in.hold.grant,
-                            op->u.withdraw.grant);
-    hf_path_of_withdrawal(op->u.withdraw.path, op->u.withdraw.grant);
-    hf_op_paths(op, op->request->key, NULL, op->u.withdraw.grant);
-    op->state = LEASE;
-    hf_op_grant_fixed_lease(op, HF_WITHDRAWN_MS);
-}
-
 static void put_record(struct hf_op *op)
 {
     if (op->state == LEASE)
@@ -47,10 +39,42 @@ static void put_record(struct hf_op *op)
     (void)hf_txn_get(&op->txn, HF_THEN, hold_path(op));
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.job);
     hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
-    hf_txn_put(&op->txn, HF_THEN, op->u.withdraw.path, "{}", 2,
-               op->u.withdraw.lease);
+    if (!op->request->reached_withdrawals)
+        hf_txn_put(&op->txn, HF_THEN, op->u.withdraw.path, "{}", 2,
+                   op->u.withdraw.lease);
     op->state = PUT;
     hf_op_send(op, &op->txn.send);
+}
+
+static void withdraw_start(struct hf_op *op)
+{
+    if (!hf_policy_has_valid_key(op))
+        return;
+    hf_policy_make_grant_id(op, op->request->in.hold.grant,
+                            op->u.withdraw.grant);
+    hf_path_of_withdrawal(op->u.withdraw.path, op->u.withdraw.grant);
+    hf_op_paths(op, op->request->key, NULL, op->u.withdraw.grant);
+    if (op->request->reached_withdrawals) {
+        put_record(op);
+        return;
+    }
+    op->state = LEASE;
+    hf_op_grant_fixed_lease(op, HF_WITHDRAWN_MS);
+}
+
+static void finish(struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+
+    if (request->reached_withdrawals)
+        hf_op_fail(op, HF_ERR_OVERLOADED,
+                   "%s has reached its limit of records (%u), so a late copy "
+                   "may still get the key; try again later, or raise "
+                   "--identity-records of the arbiter",
+                   request->caller.identity,
+                   (unsigned)request->reached_withdrawals);
+    else
+        hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 /*
@@ -87,7 +111,7 @@ static void release_stray_hold(struct hf_op *op)
         hf_record_decode_holder(hold->value, &who, NULL) ||
         memcmp(who.grant, op->u.withdraw.grant, HF_GRANT_ID_SIZE) != 0 ||
         !hf_policy_owns(op, who.session)) {
-        hf_op_finish(op, HF_ANSWER_DONE);
+        finish(op);
         return;
     }
     found = *hold;
@@ -117,7 +141,7 @@ static void withdraw_answer(struct hf_op *op, struct hf_send *send)
     else if (op->state == PUT)
         release_stray_hold(op);
     else
-        hf_op_finish(op, HF_ANSWER_DONE);
+        finish(op);
 }
 
 const struct hf_op_kind hf_op_withdraw = {

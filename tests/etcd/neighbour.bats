@@ -299,6 +299,18 @@ renew_for() {
     ask GET /metrics | grep -Fx 'holdfast_refused_total{reason="limit"} 1'
 }
 
+@test "a withdrawal frees its key at every limit, and takes no room from holds" {
+    serve --identity-records=1
+    for status in 204 503; do
+        bad 200 POST sessions '{"ttl_ms":600000}'
+        local session=$(value session) grant="\"grant\":\"$(printf %032d $status)\""
+        bad 201 POST locks/t/n/k "{\"session\":\"$session\",$grant}"
+        bad $status PUT withdrawn/t/n/k "{$grant}"
+        lockrun --key=t/n/k -- true
+        bad 204 DELETE "sessions/$session"
+    done
+}
+
 # Takes a key with a TTL of 5 s, and then stops etcd for longer than that. The hold must still
 # count towards the host's limit of records, because etcd has not deleted it.
 overdue_hold_counts() {
