@@ -49,6 +49,19 @@ start_monitoring() {
     within 60 is_true 'sum(holdfast_ready) == 3'
 }
 
+# start_cron COMMAND: start a cron daemon as the host web1, which runs COMMAND once and sends no
+# mail. The daemon sees none of this machine's crontabs.
+start_cron() {
+    printf '%s\n' 'MAILTO=""' "SHELL=$(type -P lockrun)" "HOLDFAST_CONFIG=$D/web1.yaml" \
+        LOCKRUN_OPTIONS=--key=shop/db/backup "@reboot root cd $D && $1" >crontab
+    chmod 644 crontab
+    unshare --mount sh -ec '
+        for folder in /run /etc/cron.d /var/spool/cron/crontabs; do mount -t tmpfs none $folder; done
+        mount --bind crontab /etc/crontab
+        exec /usr/sbin/cron -f' &>>monitoring.log 3>&- &
+    pids+=("$!")
+}
+
 # is_true QUERY: succeed if Prometheus has a result for the query.
 is_true() {
     curl -s "http://$prometheus/api/v1/query" --data-urlencode "query=$1" | grep -q '"value"'
@@ -74,15 +87,10 @@ was_sent_once() {
 }
 
 @test "a failed cron job on a host without mail reaches the webhook once, although three arbiters report it" {
-    # Cron starts its SHELL like this, and without mail it discards the output.
-    cron_line() {
-        on web1 env SHELL="$(type -P lockrun)" LOCKRUN_OPTIONS=--key=shop/db/backup \
-            lockrun -c 'test -e repaired' </dev/null &>/dev/null
-    }
-    exits 1 '' cron_line
+    start_cron 'test -e repaired'
     within 120 grep -x 'firing HoldfastJobFailed shop/db/backup' received
     within 60 is_true 'count(count by (instance) ({key="shop/db/backup",instance!=""})) == 3'
     touch repaired
-    cron_line
+    start_cron 'test -e repaired'
     was_sent_once HoldfastJobFailed shop/db/backup
 }
