@@ -657,6 +657,26 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 0 'held by' lockaudit who t/n/k --at "$during" --sink="$D/sink"
 }
 
+@test "a backlog that etcd has to split within its revisions is read without a loss" {
+    local root=/holdfast/kv/holdfast hold
+    begin
+    take t/n/k
+    hold=$(ctl get $root/hold/t/n/k --print-value-only | sed -n 1p | base64 -w 0)
+    arbiter_stop
+    put() { printf '{"requestPut":{"key":"%s","value":"%s"}}' "$(printf %s "$root/$1" | base64)" "$2"; }
+    head -c 1200000 /dev/zero | base64 -w 0 >"$D/filler"
+    for n in {1..16}; do
+        {
+            echo "{\"success\":[$(put hold/t/before/$n "$hold"),"
+            put filler "$(<"$D/filler")"
+            echo ",$(put hold/t/after/$n "$hold")]}"
+        } | curl -fsS -d @- "$etcd_urls/v3/kv/txn"
+    done
+    serve
+    has_all() { [ "$(lockaudit export | grep granted | grep -cE 't/(before|after)/')" = 32 ]; }
+    within 60 has_all
+}
+
 @test "without its trail an arbiter still knows how each job is doing" {
     cluster c
     on_etcd() { arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \

@@ -105,13 +105,15 @@ static void make_room(struct hf_rpc *call)
 static bool is_acceptable(struct hf_rpc *call)
 {
     size_t at = call->taken;
+    size_t most =
+        call->is_stream ? HF_RPC_STREAM_MESSAGE_MAX : HF_RPC_MESSAGE_MAX;
 
     while (call->in.size - at >= PREFIX_SIZE) {
         size_t size = size_of_message(call->in.data + at);
 
         if (call->in.data[at])
             return mark_broken(call, "etcd sent a compressed message");
-        if (size > HF_RPC_MESSAGE_MAX)
+        if (size > most)
             return mark_broken(call, "etcd sent a message that is too long");
         if (call->in.size - at - PREFIX_SIZE < size)
             break;

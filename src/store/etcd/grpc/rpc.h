@@ -23,6 +23,9 @@
  */
 enum { HF_RPC_MESSAGE_MAX = 64 * 1024 * 1024 };
 
+/* The same for a stream, whose messages etcd can be asked to split. */
+enum { HF_RPC_STREAM_MESSAGE_MAX = 16 * 1024 * 1024 };
+
 /* The largest request that etcd takes by default. */
 enum { HF_RPC_REQUEST_MAX = 1536 * 1024 };
 

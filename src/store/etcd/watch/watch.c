@@ -471,17 +471,24 @@ static void advance_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 static void take_events(struct hf_etcd *etcd, struct hf_feed *feed,
                         const Hf__WatchResponse *answer)
 {
+    uint64_t last;
+
     for (size_t i = 0; i < answer->n_events; i++) {
         if (!take_event(etcd, feed, answer->events[i])) {
             feed_cancel(etcd, feed); /* hf_etcd_watch_tick reopens it */
             return;
         }
     }
-    if (answer->fragment || !answer->n_events)
+    if (!answer->n_events)
         return;
+    /* Do not wait for the last fragment, because only complete revisions can be
+     * trimmed. The next fragment may continue the last revision of this one. */
+    last = (uint64_t)answer->events[answer->n_events - 1]->kv->mod_revision;
     feed->received_up_to =
-        (uint64_t)answer->events[answer->n_events - 1]->kv->mod_revision;
-    feed->complete = feed->count;
+        MAX(feed->received_up_to, answer->fragment ? last - 1 : last);
+    while (feed->complete < feed->count &&
+           feed->changes[feed->complete]->of.revision <= feed->received_up_to)
+        feed->complete++;
     feed->is_catching_up &=
         feed->received_up_to + BACKLOG_SMALL < etcd->revision;
     advance_feed(etcd, feed);
