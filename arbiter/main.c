@@ -167,8 +167,8 @@ static int run_command(struct arbiter_options *options,
     else
         err = hf_error_set(&error, HF_ERR_USAGE,
                            "\"%.64s\": the commands are \"enroll HOST\", "
-                           "\"revoke HOST\", \"bootstrap NAME HOST...\" and "
-                           "\"join FILE\"",
+                           "\"revoke HOST\", \"bootstrap NAME HOST...\", "
+                           "\"join FILE\", \"add HOST\" and \"remove HOST\"",
                            command);
     return err ? fail(&error) : EXIT_SUCCESS;
 }

@@ -589,6 +589,26 @@ static enum hf_err move_old_data(struct join *join, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+/* If this machine has been a server before, its arbiter may know only servers
+ * that are gone, and would not believe the present cluster. */
+static enum hf_err reset_servers(struct join *join, struct hf_error *error)
+{
+    static const struct arbiter_options options = {.etcd_state = STATE};
+    int errnum;
+
+    if (program_run(&join->output,
+                    ARGV("systemctl", "stop", "holdfast-arbiter"), error))
+        return error->code;
+    errnum = act_as(join, ARBITER);
+    if (!errnum)
+        errnum = servers_save(&options, join->members.servers.data);
+    if (act_as(join, ROOT) && !errnum)
+        errnum = EPERM;
+    return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                       "cannot write " STATE "/servers")
+                  : HF_ERR_OK;
+}
+
 /* A learner does not count for the majority, so it does no harm if it never
  * starts. */
 static enum hf_err try_adding(void *context, struct hf_error *error)
@@ -659,8 +679,9 @@ static enum hf_err apply_changes(struct join *join, struct hf_error *error)
         (join->has_old_data && move_old_data(join, error)))
         return error->code;
     if (join->is_new_member &&
-        members_await(try_adding, join, "etcd to accept a new member", WAIT_S,
-                      error))
+        (reset_servers(join, error) ||
+         members_await(try_adding, join, "etcd to accept a new member", WAIT_S,
+                       error)))
         return error->code;
     /* The arbiter starts before the promotion, which sends the hosts to it. */
     if (program_run(&join->output,

@@ -453,6 +453,29 @@ static enum hf_err confirm(const struct command *command,
                         command->config.name);
 }
 
+/* Runs server_list.sh on each server. */
+static enum hf_err tell_arbiters(const struct cluster_config *config,
+                                 struct hf_error *error)
+{
+    char names[CLUSTER_MEMBERS_MAX * HF_HOST_SIZE] = "";
+
+    for (size_t i = 0; i < config->member_count; i++) {
+        size_t size = strlen(names);
+
+        snprintf(names + size, sizeof(names) - size, "%s%s", i ? "," : "",
+                 config->members[i].name);
+    }
+    for (size_t i = 0; i < config->member_count; i++) {
+        struct child child = {.in = 0};
+
+        if (log_in(&config->members[i],
+                   CHILD_ARGV("login", server_list_script, names), &child,
+                   error))
+            return error->code;
+    }
+    return HF_ERR_OK;
+}
+
 static enum hf_err start_cluster(struct command *command,
                                  struct hf_error *error)
 {
@@ -475,6 +498,8 @@ static enum hf_err start_cluster(struct command *command,
     do
         err = restore_check_members(restore, error);
     while (restore_retries(restore, began, err));
+    if (!err && config->server)
+        err = tell_arbiters(config, error);
     if (err)
         return err;
     lockctl_note("waiting for the arbiter; start it if it is stopped");

@@ -9,5 +9,6 @@
 extern const char member_login_script[];
 extern const char member_restore_script[];
 extern const char server_files_script[];
+extern const char server_list_script[];
 
 #endif
