@@ -22,8 +22,10 @@
 #include <openssl/pem.h>
 
 #include "base/file.h"
+#include "base/words.h"
 #include "base/yaml.h"
 #include "client/call.h"
+#include "client/discovery.h"
 #include "client/enroll_ca.h"
 #include "client/https.h"
 #include "client/https_trust.h"
@@ -412,6 +414,49 @@ static enum hf_err enroll_again(struct enrolling *enrolling,
     return HF_ERR_OK;
 }
 
+/* Send a request that changes nothing to `store`, and so learn its arbiters. */
+static enum hf_err contact_arbiters(struct hf_sys *sys, const char *store,
+                                    struct hf_error *error)
+{
+    const struct hf_open_options options = {.store = store};
+    struct hf_request request = {.kind = HF_REQUEST_MAP_SHOW};
+    struct hf_transport *transport;
+    enum hf_err err;
+
+    if (hf_remote_open(sys, &options, &transport, error))
+        return error->code;
+    err = hf_call(sys, transport, &request, error);
+    transport->ops->close(transport);
+    hf_request_clear(&request);
+    return err;
+}
+
+/* The host had settings before. If the arbiters that it knows do not serve it,
+ * let it use those of the token, which just have. */
+static enum hf_err update_addresses(const struct enrolling *enrolling,
+                                    struct hf_enrolled *result,
+                                    struct hf_error *error)
+{
+    const char *store = enrolling->config.store;
+    int errnum;
+
+    if (!contact_arbiters(enrolling->sys, store, error) ||
+        error->code == HF_ERR_SEALED)
+        return HF_ERR_OK;
+    if (!hf_discovery_is_on(&enrolling->config, store))
+        return hf_error_wrap(error,
+                             "this host is enrolled, but its addresses are "
+                             "fixed; write \"store: %.300s\" into %s",
+                             enrolling->store.data, hf_config_file());
+    errnum = hf_discovery_save(enrolling->sys, store,
+                               enrolling->join_token->addresses);
+    result->has_new_addresses = !errnum;
+    return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                       "cannot write %s.arbiters",
+                                       hf_config_file())
+                  : HF_ERR_OK;
+}
+
 enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *join_token,
                       const char *name, gid_t group, bool is_dry_run,
                       struct hf_enrolled *result, struct hf_error *error)
@@ -451,6 +496,8 @@ enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *join_token,
         err = enroll_again(&enrolling, result, error);
     else if (!err)
         err = enroll_anew(&enrolling, result, error);
+    if (!err && !is_dry_run && enrolling.config.store)
+        err = update_addresses(&enrolling, result, error);
     hf_request_clear(&enrolling.request);
     clear_secret(&enrolling.key);
     hf_buf_clear(&enrolling.store);
@@ -508,6 +555,11 @@ enum hf_err hf_renew_credentials(struct hf_sys *sys, struct hf_enrolled *result,
     if (!err && config.credentials && config.store &&
         strncmp(config.store, "https:", strlen("https:")) == 0)
         err = renew_certificate(sys, &config, result, error);
+    /* A host whose certificate is from elsewhere must still learn of new
+     * servers. */
+    if (!err && !config.credentials && config.store &&
+        hf_begins_with(config.store, "https:"))
+        (void)contact_arbiters(sys, config.store, error);
     hf_config_clear(&config);
     return err;
 }

@@ -13,7 +13,8 @@
 #include "client/config.h"
 
 struct hf_enrolled {
-    bool has_changed;   /* a file was written, or would be in a dry run */
+    bool has_new_addresses; /* the host now uses the token's arbiters */
+    bool has_changed;       /* a file was written, or would be in a dry run */
     bool replaces;      /* the earlier certificates of the name are revoked */
     int64_t expires_ms; /* when the certificate expires, or 0 if unknown */
     char path[HF_CREDENTIALS_PATH_SIZE]; /* the credentials file, or "" */

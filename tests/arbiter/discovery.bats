@@ -56,6 +56,14 @@ job() { lockrun --key=a/b "$@" -- true; }
     wait $running
 }
 
+@test "L44: a host that has missed all changes follows a new token" {
+    serve "$new" "$new"
+    exits 69 'new join token' lockctl host renew
+    exits 0 "now uses the arbiters localhost:$new" lockctl host enroll --name=web1 \
+        "$(lockctl --store="unix:$D/socket" join-token create)"
+    job
+}
+
 @test "a host whose saved arbiters are gone falls back on its settings" {
     printf '%s\n' "https://localhost:$old" localhost:1 >web1.yaml.arbiters
     job

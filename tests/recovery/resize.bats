@@ -161,3 +161,11 @@ END
     on web3 "lockctl host enroll $(on n1 'lockctl join-token create --names=web3')"
     on web3 'lockrun --key=jobs/late -- true'
 }
+
+@test "a reinstalled host comes back through Ansible" {
+    on web3 'mv /etc/holdfast /etc/before'
+    printf '%s\n' '[holdfast_servers]' n1 '[holdfast_hosts]' web3 >"$D/inventory"
+    inventory=$D/inventory playbook --limit=web3 -e holdfast_replace=true
+    on web3 'lockrun --key=jobs/late -- true'
+    within 30 exits 77 revoked web3 'HOLDFAST_CONFIG=/etc/before/holdfast.yaml lockctl ls'
+}

@@ -119,6 +119,8 @@ static enum hf_err enroll(struct lockctl *ctl, const struct hf_join_line *token,
     shared_jobs_find(ctl, &shared);
     err = hf_enroll(&ctl->sys, token, name, gid, ctl->options.is_dry_run,
                     result, error);
+    if (!err && result->has_new_addresses)
+        lockctl_note("this host now uses the arbiters %s", token->addresses);
     if (!err && result->has_changed && shared.size && !ctl->options.is_dry_run)
         warn_of_shared_jobs(shared.data);
     hf_buf_clear(&shared);

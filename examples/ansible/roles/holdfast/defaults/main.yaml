@@ -8,3 +8,6 @@ holdfast_name: "{{ inventory_hostname | lower }}"
 holdfast_users: []
 # Servers to take out of the cluster. They must no longer be in the group holdfast_servers.
 holdfast_removed_servers: []
+# Whether a host without credentials takes over its name from an earlier machine, whose
+# certificates are then revoked. Set it for a run after you have reinstalled a host.
+holdfast_replace: false

@@ -19,7 +19,9 @@
   when: not holdfast_credentials.stat.exists
   block:
     - name: Make a join token for this host alone
-      ansible.builtin.command: lockctl join-token create --names={{ holdfast_name | quote }} --ttl=1h
+      ansible.builtin.command: >-
+        lockctl join-token create --names={{ holdfast_name | quote }} --ttl=1h
+        {{ '--replace' if holdfast_replace | bool else '' }}
       delegate_to: "{{ groups.holdfast_servers[0] }}"
       register: holdfast_token
       changed_when: true
