@@ -94,11 +94,13 @@ static bool read_member(const char *line, struct member *to)
 {
     const char *peer = strstr(line, "://");
     const char *client = peer ? strchr(peer, ',') : NULL;
+    size_t id_size = strspn(line, "0123456789abcdef");
 
-    if (!client || sscanf(line, "%16[0-9a-f]", to->id) != 1 ||
-        line[strlen(to->id)] != ',' ||
-        sscanf(peer, "://%63[^:]", to->name) != 1)
+    if (!client || !id_size || line[id_size] != ',')
         return false;
+    peer += strlen("://");
+    snprintf(to->id, sizeof(to->id), "%.*s", (int)id_size, line);
+    snprintf(to->name, sizeof(to->name), "%.*s", (int)strcspn(peer, ":"), peer);
     to->has_started = strstr(client, "://") != NULL;
     to->is_learner = strcmp(strrchr(line, ','), ", true") == 0;
     return true;
@@ -231,7 +233,7 @@ enum hf_err members_await(enum hf_err (*step)(void *context,
     until = hf_time_add(sys.steady(&sys), hf_span_ms(1000LL * seconds));
     while (err == HF_ERR_UNAVAILABLE &&
            !hf_time_reached(until, sys.steady(&sys))) {
-        (void)sleep(1);
+        (void)poll(NULL, 0, 1000);
         err = step(context, error);
     }
     return err ? hf_error_wrap(error, "waited in vain for %s", what)

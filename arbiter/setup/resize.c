@@ -73,8 +73,11 @@ static enum hf_err read_cluster_name(char to[64], struct hf_error *error)
     enum hf_err err = read_server_file(ARBITER_ETCD_ENV, &text, error);
     const char *token = err ? NULL : strstr(text.data, ARBITER_CLUSTER_TOKEN);
 
-    if (!err &&
-        (!token || sscanf(token, ARBITER_CLUSTER_TOKEN "%63s", to) != 1))
+    if (token) {
+        token += strlen(ARBITER_CLUSTER_TOKEN);
+        snprintf(to, 64, "%.*s", (int)strcspn(token, "\n"), token);
+    }
+    if (!err && !token)
         err = hf_error_set(error, HF_ERR_CONFIG,
                            ARBITER_ETCD_ENV
                            " lacks the line " ARBITER_CLUSTER_TOKEN "NAME");

@@ -20,19 +20,19 @@ killed_until_done() {
     local step
     on "$1" 'mkdir -p killer; install /dev/stdin killer/etcdctl; ln -f killer/{etcdctl,systemctl}' <<'END'
 #!/bin/sh
-echo >>/root/steps
-[ "$(wc -l </root/steps)" != "$KILL_AT" ] || exec kill -9 $PPID
+echo >>~/steps
+[ "$(wc -l <~/steps)" != "$KILL_AT" ] || exec kill -9 $PPID
 PATH=${PATH#*:} exec "${0##*/}" "$@"
 END
     for ((step = 1; ; step++)); do
-        run on "$1" ": >steps; KILL_AT=$step PATH=/root/killer:\$PATH $2 || exit"
+        run on "$1" ": >steps; KILL_AT=$step PATH=~/killer:\$PATH $2 || exit"
         echo "killed at $step: $status $output"
         [ "$status" = 137 ] || break
     done
     [[ $status = 0 && $step -gt 4 ]]
 }
 
-minutes_of_job() { for name in web1 web2; do on $name 'cat /home/bob/job.ran || :'; done | sort -n; }
+minutes_of_job() { for name in web1 web2; do on $name 'cat ~bob/job.ran || :'; done | sort -n; }
 has_run_after() { [ "$(minutes_of_job | tail -n 1)" -gt "$1" ]; } 2>/dev/null
 
 @test "three servers have a policy, a service, a cron line, and a host that is off" {
@@ -64,7 +64,7 @@ END
     # On web2, root runs nothing, so bob must follow the servers by himself.
     for name in web1 web2; do
         write_job $name job :
-        on $name 'usermod -aG holdfast bob; install -d -o bob /home/bob; mv job.sh /home/bob
+        on $name 'usermod -aG holdfast bob; install -d -o bob ~bob; mv job.sh ~bob
             echo "* * * * * lockrun --class=batch -- ./job.sh >>errors 2>&1" | crontab -u bob -'
     done
     on web1 'cat /etc/holdfast/holdfast.yaml' >"$D/settings"
@@ -151,7 +151,7 @@ END
     job_lives
     minutes_of_job >"$D/minutes"
     seq "$(head -n 1 "$D/minutes")" "$(tail -n 1 "$D/minutes")" | diff - "$D/minutes"
-    for name in web1 web2; do on $name '! grep . /home/bob/errors'; done
+    for name in web1 web2; do on $name '! grep . ~bob/errors'; done
     on web1 'cat /etc/holdfast/holdfast.yaml' | cmp - "$D/settings"
 }
 

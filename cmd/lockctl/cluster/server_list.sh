@@ -1,3 +1,4 @@
+#!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # Tells the arbiter of this server that the cluster now consists of SERVERS, whose names are
 # separated by commas. An arbiter believes a restored cluster only if it finds that cluster on most
