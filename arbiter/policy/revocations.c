@@ -520,7 +520,7 @@ static void name_next_record(const struct revocations *set,
 {
     static const uint8_t key[HF_SIPHASH_KEY_SIZE] = {0};
     const char *last = set->last_path;
-    uint64_t number = *last ? strtoull(last + strlen(LOG_PATH), NULL, 16) : 0;
+    uint64_t number = *last ? strtoul(last + strlen(LOG_PATH), NULL, 16) : 0;
 
     snprintf(to, LOG_PATH_SIZE, LOG_PATH "%016" PRIx64 "-%016" PRIx64,
              number + 1,
