@@ -6,9 +6,11 @@
 #include <string.h>
 #include <strings.h>
 
+#include "arbiter/config/paths.h"
 #include "arbiter/log/log.h"
 #include "base/words.h"
 #include "store/batch/batch.h"
+#include "store/etcd/net/connection.h"
 #include "store/etcd/net/open.h"
 
 static struct hf_store *etcd_of(const struct daemon *daemon)
@@ -16,23 +18,48 @@ static struct hf_store *etcd_of(const struct daemon *daemon)
     return hf_batch_inner(daemon->stores[0].store);
 }
 
+static void print_endpoints(const struct arbiter_options *options,
+                            const char *names, struct hf_buf *to)
+{
+    struct arbiter_address own;
+    struct hf_error ignored;
+
+    servers_print(names, "https://", 2379, to);
+    /* Keep the local member even if it was removed. If this server joins again,
+     * it may be the only member that we know. */
+    if (!arbiter_public_address(options, &own, &ignored) &&
+        hf_word_index(names, ",", own.name) < 0)
+        servers_print(own.name, ",https://", 2379, to);
+}
+
+const char *membership_store(const struct arbiter_options *options,
+                             struct hf_buf *room)
+{
+    struct hf_buf saved = HF_BUF_INIT(ARBITER_LIST_MAX);
+    struct hf_endpoint_list endpoints;
+    struct hf_error ignored;
+
+    if (servers_load(options, &saved)) {
+        (void)hf_buf_add_str(room, "etcd:");
+        print_endpoints(options, saved.data, room);
+    }
+    hf_buf_clear(&saved);
+    if (!room->size || room->failed ||
+        hf_endpoints_read(room->data + strlen("etcd:"), &endpoints, &ignored))
+        return options->store;
+    return room->data;
+}
+
 static enum hf_err set_endpoints(struct daemon *daemon, struct hf_error *error)
 {
     struct hf_buf urls = HF_BUF_INIT(ARBITER_LIST_MAX);
-    struct hf_buf own = HF_BUF_INIT(ARBITER_LIST_MAX);
     enum hf_err err;
 
-    servers_print(daemon->servers, "https://", 2379, &urls);
-    servers_print(daemon->options->address, "https://", 2379, &own);
-    /* Keep the local member even if it was removed. If this server joins again,
-     * it may be the only member that we know. */
-    if (!own.failed && hf_word_index(urls.data, ",", own.data) < 0)
-        (void)hf_buf_printf(&urls, ",%s", own.data);
+    print_endpoints(daemon->options, daemon->servers, &urls);
     err = urls.failed
               ? hf_error_set(error, HF_ERR_NOMEM, "out of memory")
               : hf_etcd_set_endpoints(etcd_of(daemon), urls.data, error);
     hf_buf_clear(&urls);
-    hf_buf_clear(&own);
     return err;
 }
 

@@ -8,6 +8,10 @@
 
 #include "arbiter/daemon/daemon.h"
 
+/* Return the store to open: the saved servers, written into the empty `room`,
+ * or else options->store. */
+const char *membership_store(const struct arbiter_options *options,
+                             struct hf_buf *room);
 /* Begin with the saved list of servers, if there is one. The stores must be
  * open. Errors: CONFIG (the setting "arbiters" is invalid), NOMEM. */
 enum hf_err membership_start(struct daemon *daemon, struct hf_error *error);

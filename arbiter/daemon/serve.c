@@ -75,10 +75,15 @@ static enum hf_err add_shards(struct daemon *daemon, struct hf_error *error)
     do {
         struct arbiter_options own = *daemon->options;
         char *name = own.shards.name;
+        struct hf_buf saved = HF_BUF_INIT(ARBITER_LIST_MAX);
+        enum hf_err err;
 
         if (hf_map_next(&names, name, HF_CLUSTER_NAME_SIZE))
             own.store = daemon->options->stores[daemon->store_count];
-        if (add_shard(daemon, &own, error))
+        own.store = membership_store(&own, &saved);
+        err = add_shard(daemon, &own, error);
+        hf_buf_clear(&saved);
+        if (err)
             return *name ? hf_error_wrap(error, "cluster %s", name)
                          : error->code;
     } while (*names);

@@ -142,6 +142,7 @@ END
     on s4 'arbiter enroll web9; grep n1:7420 web9.yaml && ! grep "s[123]:" web9.yaml'
     has_no_failure() { on web1 'lockctl doctor || [ $? = 1 ]' >"$D/doctor"; }
     within 60 has_no_failure || { cat "$D/doctor"; false; }
+    cat "$D/doctor"
     [ "$(grep -c '^ok  *arbiter ' "$D/doctor")" = 3 ]
     [ "$(grep -c 's[123]:' "$D/doctor")" = 0 ]
 }
