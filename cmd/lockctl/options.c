@@ -229,6 +229,13 @@ static const struct hf_opt snapshot_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt backup_options[] = {
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Check the new setting, and change nothing.",
+        .help = "Check the recipients, read the place, and change nothing.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt unpack_options[] = {
     OPT(identity, TEXT, .names = "identity", .argument = "FILE", .least = 1,
         .most = 1024, .offer = HF_OFFER_FILE,

@@ -90,6 +90,8 @@ has_policy() {
 }
 
 @test "a wrong place or key does not replace the setting" {
+    exits 0 'nothing was changed' s1 "mkdir /srv/dry; lockctl cluster backup -n /srv/dry $recipient
+        rmdir /srv/dry"
     exits 69 /mnt/none s1 "lockctl cluster backup /mnt/none $recipient"
     exits 64 'not a public key' s1 "lockctl cluster backup /srv/local $(grep ^AGE "$D/key")"
     [[ $output != *AGE-SECRET* ]]

@@ -60,7 +60,7 @@ enum hf_err backup_check_recipients(const struct backup_setting *setting,
 
 enum hf_err backup_claim_place(const char *place, const char *cluster,
                                const char *store_id, uint32_t epoch,
-                               struct hf_error *error)
+                               bool is_dry_run, struct hf_error *error)
 {
     const struct cluster_config only_place = {
         .name = cluster, .witnesses = {place}, .witness_count = 1};
@@ -85,7 +85,7 @@ enum hf_err backup_claim_place(const char *place, const char *cluster,
             ". If another cluster has replaced this one, stop this one. "
             "Otherwise run lockctl epoch advance --above=%" PRIu32,
             epoch, place, witnesses.highest, witnesses.highest);
-    if (witnesses_record(&witnesses, epoch, error))
+    if (!is_dry_run && witnesses_record(&witnesses, epoch, error))
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "cannot record the epoch: %s",
                             witnesses.all[0].error.text);
@@ -179,7 +179,7 @@ enum hf_err backup_send(const struct backup_setting *setting,
     char folder[BLOB_URL_MAX + BLOB_NAME_SIZE];
 
     if (backup_claim_place(setting->place, config->name, snapshot->store_id,
-                           snapshot->epoch, error) ||
+                           snapshot->epoch, false, error) ||
         send_part(setting, snapshot, DATA, snapshot->fd, scratch, error) ||
         send_files(setting, snapshot, scratch, error) ||
         send_descriptions(setting->place, snapshot, error))

@@ -24,12 +24,12 @@ enum hf_err backup_check_recipients(const struct backup_setting *setting,
                                     struct hf_error *error);
 /*
  * Checks that the place has no backups of another store or of a later epoch,
- * which ours would displace. Then records `epoch` there. Errors: CONFIG,
- * UNAVAILABLE.
+ * which ours would displace. Then records `epoch` there, unless this is a dry
+ * run. Errors: CONFIG, UNAVAILABLE.
  */
 enum hf_err backup_claim_place(const char *place, const char *cluster,
                                const char *store_id, uint32_t epoch,
-                               struct hf_error *error);
+                               bool is_dry_run, struct hf_error *error);
 /* If the place is on the file system of /, of /var/backups or of the
  * first member's data, prints a note and returns true. */
 bool backup_warn_if_local(const struct backup_setting *setting,

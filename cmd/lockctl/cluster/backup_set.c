@@ -36,10 +36,15 @@ static enum hf_err change(struct lockctl *ctl,
                             "the cluster is sealed, so nothing was changed; "
                             "see lockctl cluster status");
     if (backup_claim_place(setting->place, config->name, info.store_id,
-                           info.epoch, error) ||
-        backup_setting_put(setting, config, error))
+                           info.epoch, ctl->options.is_dry_run, error))
         return error->code;
     (void)backup_warn_if_local(setting, config);
+    if (ctl->options.is_dry_run) {
+        lockctl_note("this would be the setting; nothing was changed");
+        return HF_ERR_OK;
+    }
+    if (backup_setting_put(setting, config, error))
+        return error->code;
     return backup_setting_save_copy(setting, config, error);
 }
 
