@@ -156,11 +156,11 @@ AS_IF([test "$enable_portable" != no], [
     HF_TRY_LDFLAG([hf_static], [-static-pie])
     AS_IF([test -z "$hf_static"],
           [AC_MSG_ERROR([the static C library is missing (on Debian: apt-get install libc6-dev)])])
-    # A static-pie program relocates itself each time it starts. With packed relocations,
-    # that takes almost no time.
+    # A static-pie program relocates itself each time it starts. Packed relocations make the
+    # table that it reads for that much smaller.
     HF_TRY_LDFLAG([hf_static], [-Wl,-z,pack-relative-relocs])
     HF_TOOL_LDFLAGS="$hf_static $HF_HARDEN_LDFLAGS"
-    for hf_name in dlopen dlsym dlclose dlerror; do
+    for hf_name in dlopen dlsym dlclose dlerror CONF_modules_load_file_ex; do
         HF_TOOL_LDFLAGS="$HF_TOOL_LDFLAGS -Wl,--wrap=$hf_name"
     done])
 AC_SUBST([HF_TOOL_LDFLAGS])

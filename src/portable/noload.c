@@ -52,3 +52,21 @@ const char *__wrap_dlerror(void)
 {
     return "the portable build loads no code at run time";
 }
+
+/*
+ * Makes OpenSSL ignore the host's openssl.cnf, also by --wrap. That file is
+ * written for the host's own OpenSSL. If it demands a provider that we cannot
+ * load, as in FIPS mode, then no TLS connection would work.
+ */
+int __wrap_CONF_modules_load_file_ex(void *context, const char *file,
+                                     const char *section, unsigned long flags);
+
+int __wrap_CONF_modules_load_file_ex(void *context, const char *file,
+                                     const char *section, unsigned long flags)
+{
+    (void)context;
+    (void)file;
+    (void)section;
+    (void)flags;
+    return 1;
+}
