@@ -129,14 +129,15 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
 @test "--count and --since choose the last ones" {
     holds a t/n/k -s --note long
     lockrun -s --key t/n/k --note one -- true
-    sleep 3.1
+    between=$((EPOCHSECONDS + 2))
+    until ((EPOCHSECONDS >= between)); do sleep 0.1; done
     lockrun -s --key t/n/k --note two -- true
     lockrun -s --key t/n/k --note three -- true
     run lockctl history t/n/k -n 2
     [ "${#lines[@]}" = 3 ]
     [[ ${lines[1]} == *two && ${lines[2]} == *three ]]
     # --since includes a hold that began before that time and was still held then.
-    run lockctl history t/n/k --since 3s
+    run lockctl history t/n/k --since "@$between"
     [[ ${#lines[@]} = 4 && ${lines[1]} == *long && ${lines[2]} == *two ]]
     run lockctl history t/n/k --since 1h
     [ "${#lines[@]}" = 5 ]
