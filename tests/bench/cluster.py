@@ -19,6 +19,7 @@ parser.add_argument("--rounds", type=int, default=5)
 parser.add_argument("--size", type=int, default=1000,
                     help="wrappers at once; the other scenes scale with it")
 parser.add_argument("--go-client", action="store_true", help="measure only the Go client")
+parser.add_argument("--one-job", action="store_true", help="measure only single jobs of lockrun")
 for name in "folder", "etcdctl", "urls":
     parser.add_argument(name)
 parser.add_argument("pids", type=int, nargs=4, help="of the members and the arbiter")
@@ -209,8 +210,26 @@ def beside_mutex(what, program):
     ).values(), least=3)
 
 
+def single_jobs():
+    """Prints the rows for one job at a time, and returns the ms of each tool."""
+    wall = interleaved(lambda tool: statistics.median(ms(run_jobs, tool, 1) for _ in range(few)),
+                       ["flock", "sqlite, Unix socket", "sqlite, mTLS",
+                        "etcd, Unix socket", "etcd, mTLS", "etcd, portable, mTLS",
+                        "etcdctl lock", "etcdctl lock, mTLS"])
+    row("ms for lockrun, Unix socket, beside etcdctl lock without TLS",
+        wall["etcd, Unix socket"], wall["etcdctl lock"], most=0.2)
+    row("ms for lockrun beside etcdctl lock, both with mTLS",
+        wall["etcd, mTLS"], wall["etcdctl lock, mTLS"], most=1)
+    row("ms for the portable lockrun beside etcdctl lock, both with mTLS",
+        wall["etcd, portable, mTLS"], wall["etcdctl lock, mTLS"], most=0.7)
+    return wall
+
+
 head(f"Median [lowest, highest] of {args.rounds} rounds. A job is a grant and its release.",
      "what", "Holdfast", "the other", "ratio", "target", "verdict")
+if args.one_job:
+    single_jobs()
+    raise SystemExit
 beside_mutex("jobs/s of 64 goroutines with the Go client", "go-client")
 if args.go_client:
     raise SystemExit
@@ -222,16 +241,7 @@ row("jobs/s of 64 clients, beside pairs of raw transactions", *many["rate"], lea
 row("µs of etcd's CPU for a job, beside a pair of raw transactions", *many["cpu"], most=0.8)
 beside_mutex("jobs/s of 64 clients", "cycles")
 
-wall = interleaved(lambda tool: statistics.median(ms(run_jobs, tool, 1) for _ in range(few)),
-                   ["flock", "sqlite, Unix socket", "sqlite, mTLS",
-                    "etcd, Unix socket", "etcd, mTLS", "etcd, portable, mTLS",
-                    "etcdctl lock", "etcdctl lock, mTLS"])
-row("ms for lockrun, Unix socket, beside etcdctl lock without TLS",
-    wall["etcd, Unix socket"], wall["etcdctl lock"], most=0.2)
-row("ms for lockrun beside etcdctl lock, both with mTLS",
-    wall["etcd, mTLS"], wall["etcdctl lock, mTLS"], most=1)
-row("ms for the portable lockrun beside etcdctl lock, both with mTLS",
-    wall["etcd, portable, mTLS"], wall["etcdctl lock, mTLS"], most=0.7)
+wall = single_jobs()
 row(f"jobs/s of {args.size:,} wrappers at once, beside etcdctl lock",
     *interleaved(lambda tool: 1000 * args.size / ms(run_jobs, tool, args.size),
                  ["etcd, Unix socket", "etcdctl lock"]).values(), least=5)
