@@ -1,18 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Runs ./dev release in two clones of HEAD, so uncommitted changes are not tested. Later tests
-# use the files that earlier ones have made. Needs root, Go and a Debian mirror.
+# Tests the releases that tests/release/build has made in two clones of HEAD, so uncommitted
+# changes are not tested. Needs root, Go and a Debian mirror.
 load ../lib/recipe
 load ../package/release
 
 setup_file() {
-    export D=$BATS_FILE_TMPDIR
-    export GNUPGHOME=$D/gnupg release=$D/first/build/release root=$D/root
-    mkdir -m 700 "$GNUPGHOME"
-    for name in 'release key' 'other key'; do
-        gpg --quiet --batch --passphrase '' --quick-generate-key "$name" ed25519 sign never
-    done
-    git clone -q "$HF_SRC" "$D/first"
+    export D=$HF_RUN_TMP/release
+    export GNUPGHOME=$D/gnupg release=$D/first/build/release root=$BATS_FILE_TMPDIR/root
 }
 
 teardown_file() { gpgconf --kill gpg-agent; }
@@ -66,7 +61,6 @@ install_by_readme() {
 }
 
 @test "a clean clone makes all files of a release, with signed checksums" {
-    HF_PEERS=${HF_PEERS:-$HF_SRC/build/peers} ./dev release 'release key'
     version=$(dpkg-parsechangelog -S Version)
     cd "$release"
     for file in holdfast-"$version"{.tar.gz,-image-*.tar,-1.{x86_64,aarch64}.rpm} \
@@ -81,14 +75,8 @@ install_by_readme() {
     GNUPGHOME=$BATS_TEST_TMPDIR/gnupg sh -ec "$commands"
 }
 
-@test "a later build with another directory, umask, time zone and key has the same checksums" {
-    umask 077
-    git clone -q . "$D/elsewhere/second-clone"
-    cd "$D/elsewhere/second-clone"
-    # Git ignores this file, so the tree counts as clean.
-    touch tests/peers/leftover.o
-    env -u HF_PEERS CCACHE_DISABLE=1 TZ=NZST-12 ./dev release 'other key'
-    diff "$release/SHA256SUMS" build/release/SHA256SUMS
+@test "a second build with another directory, umask, time zone and key has the same checksums" {
+    diff "$release/SHA256SUMS" "$D/elsewhere/second-clone/build/release/SHA256SUMS"
 }
 
 @test "the image runs a job, and has no settings of the machine that built it" {
