@@ -31,8 +31,8 @@ linked statically. The lock server, arbiter, is not included.
 cd %{buildroot}
 mkdir -p usr etc/holdfast
 tar -C usr --strip-components=1 -xf %{SOURCE0}
-find usr/lib usr/share/doc/holdfast/examples usr/share/man -type f \
-    -exec sed -i -E 's,/usr/local/(bin/lock|share/),/usr/\1,g' {} +
+find usr/lib usr/share/doc usr/share/man -type f ! -name install.md \
+    -exec sed -i -E 's,/usr/local/(bin/lock|share/(doc/)?holdfast),/usr/\1,g' {} +
 gzip -9nr usr/share/man
 install -D %{SOURCE1} etc/cron.daily/holdfast
 

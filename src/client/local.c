@@ -66,10 +66,10 @@ enum hf_err hf_local_open(struct hf_sys *sys,
     /* The store needs the boot id. Check it here to give a clear message,
      * because a sandbox may hide the boot id while everything else works. */
     if (failed)
-        return hf_error_set_errno(
-            error, HF_ERR_UNAVAILABLE, -failed,
-            "cannot read " HF_BOOT_ID_PATH " (a service with ProcSubset=pid, "
-            "or a /proc mounted with subset=pid, hides it)");
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, -failed,
+                                  "cannot read " HF_BOOT_ID_PATH
+                                  " (/proc must be mounted, without "
+                                  "subset=pid or a service's ProcSubset=pid)");
     if (options->store) {
         err = path_of(options->store, path, error);
         if (err)

@@ -115,6 +115,23 @@ works_as_a_host() {
     job lockrun --version
 }
 
+@test "TLS works on a host whose own OpenSSL is in FIPS mode" {
+    install -D /dev/stdin root/usr/lib/ssl/openssl.cnf <<END
+openssl_conf = init
+[init]
+alg_section = algorithms
+[algorithms]
+default_properties = fips=yes
+END
+    enroll
+    job lockfence held
+}
+
+@test "lockrun starts on a kernel that cannot prefault its tables" {
+    strace -o trace -e inject=madvise:error=EINVAL root/opt/bin/lockrun --version
+    grep 'MADV_POPULATE_WRITE.*INJECTED' trace
+}
+
 @test "local locks work in an empty root" {
     there lockrun --key=a -- lockfence held
     # This token does not hold the key.
@@ -153,4 +170,19 @@ works_as_a_host() {
         grep -E "^$source[-0-9]*=[0-9]" VERSIONS
         grep -qi copyright $source*.copyright
     done
+}
+
+@test "the tarball's documents name its own paths, and its README leads to the installation" {
+    cd root/opt/share
+    grep -x SHELL=/usr/local/bin/lockrun doc/holdfast/cron.md
+    expect 1 grep -rE --exclude=install.md '/usr/(bin/lock|share/(doc/)?holdfast)' .
+    grep -F '](install.md#tarball)' doc/holdfast/README.md
+    grep -x '### Tarball' doc/holdfast/install.md
+}
+
+@test "the RPM's documents name its own paths" {
+    rpm2archive - <"$(echo "$BATS_FILE_TMPDIR"/*.rpm)" | tar -xz ./usr/share
+    gunzip -r usr/share/man
+    grep -x SHELL=/usr/bin/lockrun usr/share/doc/holdfast/cron.md
+    expect 1 grep -rE --exclude=install.md '/usr/local/(bin/lock|share/(doc/)?holdfast)' usr
 }

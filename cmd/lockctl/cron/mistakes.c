@@ -165,8 +165,8 @@ static void check_line(void *context, const struct crontab_line *line)
         {calls && !is_whole && (is_piped_into || goes_on_without_lock(scan)),
          "a part of the line is outside the lock, and runs or empties a file "
          "even if the job is skipped",
-         "lock the whole line, with SHELL=/usr/bin/lockrun or lockrun -c "
-         "'LINE'"},
+         "lock the whole line, with the full path of lockrun as SHELL or with "
+         "lockrun -c 'LINE'"},
         {is_whole && !line->options[0],
          "SHELL is lockrun, but LOCKRUN_OPTIONS is not set, so the line does "
          "not run",
@@ -193,7 +193,7 @@ static void check_line(void *context, const struct crontab_line *line)
         {!is_whole && line->options[0] && !calls && !line->is_at_reboot,
          "LOCKRUN_OPTIONS is set, but SHELL is not lockrun, so the line runs "
          "without a lock",
-         "set SHELL=/usr/bin/lockrun, and name any other shell in "
+         "set SHELL to the full path of lockrun, and name any other shell in "
          "LOCKRUN_SHELL; or move the line above those variables"},
         {(is_whole && whole.has_retired_option) ||
              (calls && read_lock(scan.rest).has_retired_option),
