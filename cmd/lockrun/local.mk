@@ -14,8 +14,7 @@ lockrun_LDFLAGS = $(HF_TOOL_LDFLAGS)
 
 # The portable lockrun is a single file, and has no shared libraries that would slow its start.
 if PORTABLE
-lockrun_LDADD = $(lockrun_shared) obj/src/portable/prefault.o $(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS)
-lockrun_LDFLAGS += -Wl,--wrap=_dl_relocate_static_pie
+lockrun_LDADD = $(lockrun_shared) $(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS)
 else
 lockrun_LDADD = $(lockrun_shared) $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 helper_PROGRAMS += lockrun-https

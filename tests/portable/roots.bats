@@ -127,11 +127,6 @@ END
     job lockfence held
 }
 
-@test "lockrun starts on a kernel that cannot prefault its tables" {
-    strace -o trace -e inject=madvise:error=EINVAL root/opt/bin/lockrun --version
-    grep 'MADV_POPULATE_WRITE.*INJECTED' trace
-}
-
 @test "local locks work in an empty root" {
     there lockrun --key=a -- lockfence held
     # This token does not hold the key.

@@ -104,6 +104,7 @@ END
 
 @test "three servers become five, although join is killed at each step" {
     guide 'Add and remove servers'
+    on s1 "$(recipe arbiter.8 'arbiter add s4')"
     on s2 'arbiter add s5 | ssh s5 "cat >s5.join"'
     killed_until_done s5 'arbiter join s5.join'
     servers_are s5 s1 s2 s3 s4 s5
