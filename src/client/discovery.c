@@ -45,8 +45,9 @@ bool hf_discovery_is_list(const char *list)
     for (size_t i = 0; i < HF_ADDRESSES_MAX; i++) {
         size_t host = host_size(list);
         size_t port = list[host] == ':' ? strspn(list + host + 1, DIGITS) : 0;
+        long number = port ? strtol(list + host + 1, NULL, 10) : 0;
 
-        if (!host || host > 255 || !port || port > 5)
+        if (!host || host > 255 || port > 5 || number < 1 || number > 65535)
             return false;
         list += host + 1 + port;
         if (*list != ',')

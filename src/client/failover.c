@@ -74,6 +74,7 @@ static void send_attempt(struct hf_failover *failover, size_t slot,
     *call = (struct hf_http_call){
         .request = failover->is_probing ? &probe : &failover->request,
         .address = failover->retry.attempts[slot].address,
+        .list_version = failover->http->list_version,
     };
     hf_buf_init(&call->answer, HF_WIRE_ANSWER_MAX);
     failover->http->ops->submit(failover->http, call, now);
@@ -138,7 +139,14 @@ static enum outcome count_refusal(struct hf_failover *failover,
     const struct hf_http_client *http = failover->http;
     size_t count = 0;
 
-    failover->has_refused[call->address] = true;
+    /* Begin the count again after a change of the list, because an index may
+     * now stand for another address. */
+    if (failover->list_version != http->list_version) {
+        failover->list_version = http->list_version;
+        memset(failover->has_refused, 0, sizeof(failover->has_refused));
+    }
+    if (call->list_version == http->list_version)
+        failover->has_refused[call->address] = true;
     for (size_t i = 0; i < http->endpoints.count; i++)
         count += failover->has_refused[i];
     if (2 * count > http->endpoints.count)

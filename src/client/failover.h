@@ -52,6 +52,7 @@ struct hf_failover {
     bool has_reauthenticated;
     /* The addresses that have sent a 401, or a refusal marked as foreign. */
     bool has_refused[HF_ADDRESSES_MAX];
+    unsigned int list_version; /* of the addresses in `has_refused` */
     struct hf_retry retry;
     struct hf_http_call calls[HF_RETRY_SLOTS];
     /* The last error of each address. A connection error does not replace an

@@ -28,7 +28,8 @@ struct hf_http_request {
  * must not move or free them until the call is done or cancelled. */
 struct hf_http_call {
     const struct hf_http_request *request;
-    size_t address; /* an index into the client's `addresses` */
+    size_t address;            /* an index into the client's `addresses` */
+    unsigned int list_version; /* the client's, when the call began */
 
     void *conn;   /* private to the client; NULL when the call is done */
     bool is_sent; /* the arbiter may have received the request */
@@ -87,6 +88,7 @@ struct hf_http_client {
      * arbiters announce. Calls in progress go on, although their index may then
      * stand for another address. */
     bool follows_arbiters;
+    unsigned int list_version; /* counts the changes of `addresses` */
     bool has_had_answer; /* of any status, while it followed the arbiters */
 };
 

@@ -161,6 +161,7 @@ static void follow(struct https_client *client, const char *list)
     if (!urls.failed &&
         !read_hosts(*list ? urls.data : client->store, &wanted, &ignored) &&
         replace_hosts(client, &wanted)) {
+        client->client.list_version++;
         hf_sys_init_real(&sys);
         /* If this fails, the next process learns the list again. */
         (void)hf_discovery_save(&sys, client->store, list);
