@@ -76,9 +76,7 @@ func (c *Client) warn(message string, attributes ...any) {
 
 // Close closes the idle connections. It does not release any lock, so unlock them first.
 func (c *Client) Close() {
-	for _, endpoint := range c.transport.endpoints {
-		endpoint.reconnect()
-	}
+	c.transport.arbiters.close()
 }
 
 // Lock acquires the key in a session that has no other keys. While others hold the key,

@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,7 +26,8 @@ type Config struct {
 	// $HOLDFAST_CONFIG, or else /etc/holdfast/holdfast.yaml.
 	File string
 	// Store is "unix:PATH" or "https://HOST:PORT,...". The default is $HOLDFAST_STORE, or
-	// else what the file says.
+	// else what the file says. The client follows changes of the servers only if this is the
+	// store that the file names.
 	Store string
 	// Logger gets a warning for doubt, for a loss, and for each error after which the client goes
 	// on by itself. The default is [slog.Default].
@@ -79,16 +79,8 @@ func readConfigFile(path string) (configFile, error) {
 	return file, nil
 }
 
-// addresses returns the addresses of the arbiters: either a single "unix:PATH", or https URLs.
-func (c Config) addresses() ([]string, error) {
-	store := cmp.Or(c.Store, os.Getenv("HOLDFAST_STORE"))
-	if store == "" {
-		file, err := readConfigFile(c.path())
-		if err != nil {
-			return nil, err
-		}
-		store = string(file.Store)
-	}
+// parseStore returns the addresses of the arbiters: either a single "unix:PATH", or https URLs.
+func (c Config) parseStore(store string) ([]string, error) {
 	if strings.HasPrefix(store, "unix:") {
 		if strings.Contains(store, ",") {
 			return nil, newError(ErrConfig, "store %q: only https addresses can form a list; "+
@@ -106,24 +98,6 @@ func (c Config) addresses() ([]string, error) {
 		urls = append(urls, address)
 	}
 	return urls, nil
-}
-
-// firstAddress returns which of count addresses is asked first (L1).
-func (c Config) firstAddress(count int) (int, error) {
-	if count == 1 {
-		return 0, nil
-	}
-	file, err := readConfigFile(c.path())
-	if err != nil {
-		return 0, err
-	}
-	switch file.StoreOrder {
-	case "", "random":
-		return rand.N(count), nil
-	case "listed":
-		return 0, nil
-	}
-	return 0, newError(ErrConfig, "%s: store_order must be one of: random, listed", c.path())
 }
 
 // resolve interprets a relative path as starting in the folder of the configuration file.

@@ -84,7 +84,10 @@ func (e *endpoint) reconnect() {
 }
 
 func (e *endpoint) url(r request) string {
-	target := url.URL{Path: "/v1/" + r.path, RawQuery: r.query.Encode()}
+	target := url.URL{Path: r.path, RawQuery: r.query.Encode()}
+	if !strings.HasPrefix(r.path, "/") {
+		target.Path = "/v1/" + r.path
+	}
 	if strings.HasPrefix(e.address, "unix:") {
 		return "http://arbiter" + target.RequestURI()
 	}
@@ -167,6 +170,7 @@ func (e *endpoint) roundTrip(ctx context.Context, pool *http.Transport, r reques
 	if len(body) > 0 && json.Unmarshal(body, got) != nil {
 		got = &answer{}
 	}
+	got.arbiters = response.Header.Values("Holdfast-Arbiters")
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	got.status, got.sentAt, got.retryAfter = response.StatusCode, sentAt, time.Duration(seconds)*time.Second
 	return got, nil

@@ -10,5 +10,5 @@ func (c *Client) SetWallClock(clock func() time.Time) { c.wallClock = clock }
 
 // AddArbiter makes the fake the last of the client's arbiters.
 func (c *Client) AddArbiter(fake *FakeArbiter) {
-	c.transport.endpoints = append(c.transport.endpoints, fake.Client(nil).transport.endpoints...)
+	c.transport.arbiters.endpoints = append(c.transport.arbiters.endpoints, fake.Client(nil).transport.arbiters.endpoints...)
 }

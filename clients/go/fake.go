@@ -76,7 +76,8 @@ type fakeRequest struct {
 
 // Client returns a new client of this arbiter. If logger is nil, it logs to [slog.Default].
 func (f *FakeArbiter) Client(logger *slog.Logger) *Client {
-	client := newClient(&transport{endpoints: []*endpoint{{address: "the fake arbiter", fake: f}}}, logger)
+	arbiters := &arbiterList{endpoints: []*endpoint{{address: "the fake arbiter", fake: f}}}
+	client := newClient(&transport{arbiters}, logger)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.clients = append(f.clients, client)

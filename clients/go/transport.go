@@ -7,12 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -31,7 +31,7 @@ const (
 // concurrently; each copy is called an attempt.
 type request struct {
 	method string
-	path   string // below /v1/
+	path   string // below /v1/, unless it begins with a slash
 	query  url.Values
 	body   func() any // called for each attempt, because the remaining wait shrinks
 	// fits reports whether an answer has a form that the sender of this request handles itself.
@@ -50,6 +50,7 @@ type answer struct {
 	status     int
 	sentAt     instant // when the answered attempt was sent
 	retryAfter time.Duration
+	arbiters   []string // the values of the header Holdfast-Arbiters
 
 	class
 	earlierRun
@@ -73,58 +74,47 @@ func answersRelease(a *answer) bool { return isDone(a) || a.status == http.Statu
 
 // A transport sends a request to one arbiter after the other until an arbiter answers (L1, L2).
 type transport struct {
-	endpoints []*endpoint
-	current   atomic.Int64 // the index of the endpoint that has answered last
+	arbiters *arbiterList
 }
 
 func newTransport(config Config) (*transport, error) {
-	addresses, err := config.addresses()
+	arbiters, err := newArbiterList(config)
 	if err != nil {
 		return nil, err
-	}
-	first, err := config.firstAddress(len(addresses))
-	if err != nil {
-		return nil, err
-	}
-	t := &transport{}
-	t.current.Store(int64(first))
-	for _, address := range addresses {
-		t.endpoints = append(t.endpoints, &endpoint{address: address, configPath: config.path()})
 	}
 	// Load the credentials now, so that New reports bad ones. Later they would look like an
 	// outage.
-	_, err = t.endpoints[0].connections()
-	return t, err
+	_, err = arbiters.all()[0].connections()
+	return &transport{arbiters}, err
 }
 
 type attempt struct {
-	index  int // of the endpoint to which the attempt was sent
-	answer *answer
-	err    error
+	endpoint *endpoint
+	answer   *answer
+	err      error
 }
 
 // A call is the state of one request with all its attempts.
 type call struct {
 	request
-	transport *transport
-	began     time.Time
-	next      int   // the index of the next endpoint
-	open      int   // the number of attempts in progress
-	openAt    []int // the number of attempts in progress at each endpoint
-	failures  int
-	backoff   time.Duration // the last pause between two rounds, without its jitter
-	has401    bool
-	refusers  map[int]bool // the endpoints that have sent a refusal that needs a majority (L11)
-	causes    []string     // the last failure at each endpoint
-	code      string       // the error code of the last failure that an arbiter has reported
+	arbiters *arbiterList
+	began    time.Time
+	previous *endpoint         // where the last attempt was sent
+	open     int               // the number of attempts in progress
+	openAt   map[*endpoint]int // the number of attempts in progress at each endpoint
+	failures int               // in this round
+	backoff  time.Duration     // the last pause between two rounds, without its jitter
+	has401   bool
+	refusers map[*endpoint]bool // the endpoints that have sent a refusal that needs a majority (L11)
+	causes   map[string]string  // the last failure at each address
+	code     string             // the error code of the last failure that an arbiter has reported
 }
 
 // call sends the request until an arbiter answers. It returns an answer that r.fits accepts, or
 // an error: the arbiter's refusal, ErrUnavailable, or the error of ctx.
 func (t *transport) call(ctx context.Context, r request) (*answer, error) {
-	c := call{request: r, transport: t, began: time.Now(), next: int(t.current.Load()),
-		causes: make([]string, len(t.endpoints)), openAt: make([]int, len(t.endpoints)),
-		refusers: map[int]bool{}}
+	c := call{request: r, arbiters: t.arbiters, began: time.Now(),
+		causes: map[string]string{}, openAt: map[*endpoint]int{}, refusers: map[*endpoint]bool{}}
 	attemptCtx, cancel := context.WithTimeout(ctx, r.poll+timeLimit)
 	defer cancel()
 	defer func() { c.noteStray(c.open > 0) }()
@@ -138,13 +128,14 @@ func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 			start = time.After(r.poll + c.hedgeDelay())
 		case result := <-results:
 			c.open--
-			c.openAt[result.index]--
+			c.openAt[result.endpoint]--
 			if attemptCtx.Err() != nil && result.err != nil {
 				c.noteStray(true)
 				continue
 			}
+			t.arbiters.learn(result.answer)
 			if isFinal, err := c.judge(result); isFinal {
-				t.current.Store(int64(result.index))
+				t.arbiters.prefer(result.endpoint)
 				return result.answer, err
 			}
 			pause, goesOn := c.pauseAfter(result)
@@ -154,6 +145,7 @@ func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 				return nil, c.unavailable()
 			}
 		case <-attemptCtx.Done():
+			t.arbiters.noteUnanswered()
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
@@ -198,16 +190,19 @@ func (c *call) noteStray(isStray bool) {
 }
 
 func (c *call) start(ctx context.Context, results chan<- attempt) {
-	index := c.next
-	c.next = (index + 1) % len(c.transport.endpoints)
-	isHedge := c.openAt[index] > 0
+	if c.open > 0 {
+		c.arbiters.noteUnanswered()
+	}
+	endpoint := c.arbiters.after(c.previous)
+	c.previous = endpoint
+	isHedge := c.openAt[endpoint] > 0
 	c.open++
-	c.openAt[index]++
-	c.causes[index] = cmp.Or(c.causes[index], c.transport.endpoints[index].address+": no answer")
+	c.openAt[endpoint]++
+	c.causes[endpoint.address] = cmp.Or(c.causes[endpoint.address], endpoint.address+": no answer")
 	go func() {
-		got, err := c.transport.endpoints[index].send(ctx, c.request, isHedge)
+		got, err := c.arbiters.send(ctx, endpoint, c.request, isHedge)
 		select {
-		case results <- attempt{index, got, err}:
+		case results <- attempt{endpoint, got, err}:
 		case <-ctx.Done():
 		}
 	}()
@@ -217,7 +212,7 @@ func (c *call) start(ctx context.Context, results chan<- attempt) {
 // request, judge also returns that error. A result that does not end the call is counted as a
 // failure.
 func (c *call) judge(result attempt) (isFinal bool, refusal error) {
-	endpoint, got, cause := c.transport.endpoints[result.index], result.answer, result.err
+	endpoint, got, cause := result.endpoint, result.answer, result.err
 	isUnconfirmed := cause == nil && c.lacksMajority(result)
 	switch {
 	case cause != nil:
@@ -231,9 +226,7 @@ func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 		c.has401 = true
 		c.failures-- // not counted, so that new credentials always get an attempt (L9)
 		cause = errors.New(got.Detail)
-		for _, other := range c.transport.endpoints {
-			other.reconnect()
-		}
+		c.arbiters.reconnect()
 	case got.status != http.StatusServiceUnavailable || got.Code == "sealed":
 		return true, problemOf(got)
 	default:
@@ -241,7 +234,7 @@ func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 		cause = errors.New(got.Detail)
 	}
 	c.failures++
-	c.causes[result.index] = fmt.Sprintf("%s: %v", endpoint.address, cause)
+	c.causes[endpoint.address] = fmt.Sprintf("%s: %v", endpoint.address, cause)
 	c.noteStray(!isUnconfirmed && !errors.Is(cause, syscall.ECONNREFUSED))
 	// Behind a load balancer, a new connection may reach another arbiter. But keep the
 	// connections to an overloaded arbiter, because handshakes would add to its load.
@@ -259,16 +252,17 @@ func (c *call) lacksMajority(result attempt) bool {
 	if !got.Foreign && !isRepeated401 {
 		return false
 	}
-	c.refusers[result.index] = true
-	return 2*len(c.refusers) <= len(c.transport.endpoints)
+	c.refusers[result.endpoint] = true
+	return !c.arbiters.isMajority(c.refusers)
 }
 
 // pauseAfter returns how long to wait after this failure before the next attempt. goesOn is
 // false if the call should start no more attempts.
 func (c *call) pauseAfter(failure attempt) (pause time.Duration, goesOn bool) {
-	if c.failures == 0 || c.failures%len(c.transport.endpoints) != 0 {
+	if c.failures < len(c.arbiters.all()) {
 		return 0, true
 	}
+	c.failures = 0
 	c.backoff = min(max(2*c.backoff, backoffFirst), backoffMax)
 	pause = shorten(c.backoff, 0.5)
 	if failure.answer != nil {
@@ -279,7 +273,7 @@ func (c *call) pauseAfter(failure attempt) (pause time.Duration, goesOn bool) {
 }
 
 func (c *call) unavailable() error {
-	causes := slices.DeleteFunc(c.causes, func(cause string) bool { return cause == "" })
+	causes := slices.Sorted(maps.Values(c.causes))
 	return &Error{Kind: ErrUnavailable, Code: c.code, Detail: strings.Join(causes, "; ")}
 }
 
