@@ -130,7 +130,7 @@ class OnlyOnReal(WithArbiter):
     def test_clock_error_leads_to_the_next_arbiter(self) -> None:
         self.enterContext(mock.patch(WALL_CLOCK, return_value=int(time.time() + 3600) * 1000))
         fake = self.enterContext(FakeArbiter())  # it accepts any clock
-        endpoints = self.client._runtime.core().transport.endpoints
-        endpoints += fake.client()._runtime.core().transport.endpoints
+        endpoints = self.client._runtime.core().transport.arbiters.endpoints
+        endpoints += fake.client()._runtime.core().transport.arbiters.endpoints
         self.assertTrue(self.client.lock(KEY, once_per="day").acquire())
         self.assertTrue(fake.client().holders(KEY))

@@ -33,10 +33,14 @@ def read_settings(path: Path) -> dict[str, Any]:
     return settings
 
 
-def addresses(given: str | None, path: Path) -> list[str]:
+def configured_store(path: Path) -> str:
+    """Returns the setting `store`. A list is joined with commas."""
+    store = read_settings(path).get("store", "")
+    return ",".join(map(str, store)) if isinstance(store, list) else str(store)
+
+
+def parse_store(store: str, path: Path) -> list[str]:
     """Returns the addresses of the arbiters: either a single "unix:PATH", or https URLs."""
-    store = given or os.environ.get("HOLDFAST_STORE") or read_settings(path).get("store", "")
-    store = ",".join(map(str, store)) if isinstance(store, list) else str(store)
     if store.startswith("unix:"):
         if "," in store:
             raise ConfigError(

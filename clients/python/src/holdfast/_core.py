@@ -17,8 +17,9 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
+from ._arbiters import Arbiters
 from ._clock import now
-from ._endpoint import Answer, Endpoint, Members, Request
+from ._endpoint import Answer, Members, Request
 from ._errors import Closed, HoldfastError, Invalid, Unavailable
 from ._log import BackgroundLog
 from ._sync import Result
@@ -72,9 +73,9 @@ class _Loop(asyncio.SelectorEventLoop):
 
 
 class Core:
-    def __init__(self, endpoints: list[Endpoint]) -> None:
+    def __init__(self, arbiters: Arbiters) -> None:
         self.log = BackgroundLog()
-        self.transport = Transport(endpoints, self.log)
+        self.transport = Transport(arbiters, self.log)
         self.uses: set[Use] = set()  # the locks that are held or awaited
         self.secret = secrets.token_hex(16)  # keeps other processes from using our sessions
         self._classes: dict[str, Answer] = {}
@@ -172,12 +173,13 @@ class Core:
         for use in self.uses:
             use.cancel()
         await asyncio.gather(*(use.release_on_close(self._closer) for use in self.uses if use.hold))
+        self.transport.arbiters.stop_lookups()
         for task in self._tasks:
             task.cancel()
         # Cancelled acquisitions withdraw their requests. That has a time limit, so wait for it.
         while others := asyncio.all_tasks() - {asyncio.current_task()}:
             await asyncio.wait(others)
-        await self.transport.close()
+        await self.transport.arbiters.close()
 
     def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts a task that is cancelled when the client is closed."""

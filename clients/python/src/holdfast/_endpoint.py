@@ -14,9 +14,11 @@ import httpx
 
 from ._clock import now
 from ._config import read_settings, tls_context
+from ._errors import ConfigError
 
 Members = dict[str, Any]
 
+SEND_ERRORS = (httpx.HTTPError, OSError, ConfigError)  # what a failed attempt raises
 HEDGE_AFTER = 4.0  # seconds
 _IDLE_CONNECTIONS_MAX = 256
 # How many connections to one address are opened at a time. Hundreds of TLS handshakes at once
@@ -31,6 +33,8 @@ class Answer:
     """Empty if the body is not a JSON object."""
     sent_at: float
     retry_after: float
+    arbiters: str | None = None
+    """The header Holdfast-Arbiters, if there is one."""
 
 
 @dataclass
@@ -42,7 +46,7 @@ class Request:
 
     method: str
     path: str
-    """The path after "/v1/"."""
+    """The path after "/v1/", unless it begins with a slash."""
     members: Callable[[], Members]
     """Called for each attempt, because the remaining wait shrinks. Empty members are not sent."""
     fits: Callable[[Answer], bool]
@@ -57,6 +61,14 @@ class Request:
     """A renewal never queues for a connection, and fails when each address has failed once."""
     has_strays: bool = field(default=False, init=False)
     """Set if an attempt without a definite answer may have been, or may yet be, executed."""
+
+
+def _check_host(address: str) -> None:
+    """Raises ConfigError for a host such as "a..b", for which httpx would raise no HTTPError."""
+    try:
+        httpx.URL(address).host.encode("idna")
+    except (httpx.InvalidURL, UnicodeError) as error:
+        raise ConfigError(f"{address} has no valid host name: {error}") from error
 
 
 class _Pool:
@@ -75,6 +87,7 @@ class _Pool:
         if self._socket:  # unused, but otherwise httpx would build a context for each connection
             self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         else:
+            _check_host(address)
             self._tls = tls_context(self._settings, config)
 
     def take(self) -> httpx.AsyncHTTPTransport:
@@ -116,34 +129,47 @@ class Endpoint:
             self._retired += self._pool.idle
         self._pool = None
 
-    async def close_retired(self) -> None:
+    async def close(self) -> None:
+        """Closes all connections that no attempt is using."""
+        self.reconnect()
+        await self._close_retired()
+
+    async def _close_retired(self) -> None:
         while self._retired:
             await self._retired.pop().aclose()
 
     async def send(self, request: Request) -> Answer:
         """Makes one attempt, and returns the answer without judging it."""
-        await self.close_retired()
+        await self._close_retired()
         pool = self.pool()
         with ExitStack() as turn:
             if not pool.idle and not request.is_renewal:
                 await pool.opening.acquire()
                 turn.callback(pool.opening.release)
 
-            async def end_turn_when_connected(event: str, _: object) -> None:
+            streams = []
+
+            async def watch_connection(event: str, details: dict[str, Any]) -> None:
                 if event == "http11.send_request_headers.started":
                     turn.close()
+                elif event == "connection.connect_tcp.complete":
+                    streams.append(details["return_value"])
+                elif event.endswith(".start_tls.failed") and streams:
+                    # httpx leaves the socket open if the handshake is cancelled.
+                    await streams.pop().aclose()
 
             message = self._message(request)
-            message.extensions["trace"] = end_turn_when_connected
+            message.extensions["trace"] = watch_connection
             return await self._exchange(pool, message)
 
     def _message(self, request: Request) -> httpx.Request:
         base = "http://arbiter" if self._is_socket else self.address
         members = {name: value for name, value in request.members().items() if value}
+        path = request.path if request.path.startswith("/") else f"/v1/{request.path}"
         has_body = request.method in ("POST", "PUT")
         return httpx.Request(
             request.method,
-            f"{base}/v1/{quote(request.path)}",
+            base + quote(path),
             params=None if has_body else members,
             json=members if has_body else None,
         )
@@ -177,4 +203,5 @@ def _answer_of(response: httpx.Response, sent_at: float) -> Answer:
         members if isinstance(members, dict) else {},
         sent_at,
         int(retry_after) if retry_after.isdecimal() else 0,
+        next(iter(response.headers.get_list("Holdfast-Arbiters")), None),
     )

@@ -3,14 +3,15 @@
 
 import atexit
 import os
-import secrets
 import sys
 import threading
 import weakref
 from collections.abc import Callable
 from typing import Self
 
-from ._config import addresses, config_path, has_random_order
+from ._addresses import Addresses
+from ._arbiters import Arbiters
+from ._config import config_path
 from ._core import Core, running_cores
 from ._endpoint import Endpoint
 from ._errors import Closed, ConfigError
@@ -33,26 +34,19 @@ class Runtime:
     When the program has dropped all of these, the Core stops as soon as it holds no key.
     """
 
-    def __init__(self, make_endpoints: Callable[[], list[Endpoint]]) -> None:
+    def __init__(self, make_arbiters: Callable[[], Arbiters]) -> None:
         _refuse_green_threads()
-        self._make_endpoints = make_endpoints
+        self._make_arbiters = make_arbiters
         self._cores: PerProcess[Core] = PerProcess()
         self._is_closed = False
 
     @classmethod
     def configured(cls, store: str | None, config: str | os.PathLike[str] | None) -> Self:
-        path = config_path(config)
-        found = addresses(store, path)
-        is_random = len(found) > 1 and has_random_order(path)
-
-        def make_endpoints() -> list[Endpoint]:
-            first = secrets.randbelow(len(found)) if is_random else 0
-            return [Endpoint(address, path) for address in found[first:] + found[:first]]
-
-        runtime = cls(make_endpoints)
+        addresses = Addresses(store, config_path(config))
+        runtime = cls(lambda: Arbiters.at(addresses))
         # Load the credentials now, so that bad ones are reported at once. Later they would look
         # like an outage.
-        Endpoint(found[0], path).pool()
+        Endpoint(addresses.configured[0], addresses.config).pool()
         return runtime
 
     @property
@@ -68,7 +62,7 @@ class Runtime:
 
     def _start(self) -> Core:
         _refuse_green_threads()  # gunicorn --preload patches after the client was made
-        core = Core(self._make_endpoints())
+        core = Core(self._make_arbiters())
         weakref.finalize(self, core.stop_when_idle).atexit = False
         core.start()
         # Meanwhile another thread may have started a Core too, or closed the client.

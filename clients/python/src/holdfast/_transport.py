@@ -8,9 +8,10 @@ import random
 
 import httpx
 
+from ._arbiters import Arbiters
 from ._clock import now
-from ._endpoint import Answer, Endpoint, Request
-from ._errors import BY_CODE, ConfigError, HoldfastError, Revoked, Unavailable
+from ._endpoint import SEND_ERRORS, Answer, Endpoint, Request
+from ._errors import BY_CODE, HoldfastError, Revoked, Unavailable
 from ._log import BackgroundLog
 
 RETRY_FOR = 10.0  # seconds for which failures are retried; longer than the restart of an arbiter
@@ -44,10 +45,9 @@ def is_failure(error: BaseException) -> bool:
 
 
 class Transport:
-    def __init__(self, endpoints: list[Endpoint], log: BackgroundLog) -> None:
-        self.endpoints = endpoints
+    def __init__(self, arbiters: Arbiters, log: BackgroundLog) -> None:
+        self.arbiters = arbiters
         self.log = log
-        self.current = 0  # the index of the endpoint that has answered last
         self.last_failure = ""  # empty if an arbiter has answered since
 
     async def call(self, request: Request) -> Answer:
@@ -57,27 +57,23 @@ class Transport:
         """
         return await _Call(self, request).run()
 
-    async def close(self) -> None:
-        for endpoint in self.endpoints:
-            endpoint.reconnect()
-            await endpoint.close_retired()
-
 
 class _Call:
     """One request with all its attempts."""
 
     def __init__(self, transport: Transport, request: Request) -> None:
         self._transport = transport
+        self._arbiters = transport.arbiters
         self._request = request
         self._began = self._next_at = now()
-        self._next = transport.current
-        # The attempts in progress, each with the index of its endpoint.
-        self._open: dict[asyncio.Task[Answer], int] = {}
-        self._failures = 0
+        self._previous: Endpoint | None = None  # where the last attempt was sent
+        # The attempts in progress, each with its endpoint.
+        self._open: dict[asyncio.Task[Answer], Endpoint] = {}
+        self._failures = 0  # in this round
         self._backoff = _BACKOFF_FIRST
         self._has_401 = False
         # The endpoints that have sent a refusal that needs a majority (L11).
-        self._refusers: set[int] = set()
+        self._refusers: set[Endpoint] = set()
         self._causes: dict[str, str] = {}  # for each address, its last failure
         self._code = ""
 
@@ -90,6 +86,9 @@ class _Call:
                 for attempt in await self._wait(min(self._next_at, limit) - now()):
                     if answer := self._judge(attempt):
                         return answer
+        except asyncio.CancelledError:
+            self._arbiters.note_unanswered()
+            raise
         finally:
             for attempt in self._open:
                 self._request.has_strays = True
@@ -100,10 +99,11 @@ class _Call:
         raise error
 
     def _start(self) -> None:
-        endpoint = self._transport.endpoints[self._next]
+        if self._open:
+            self._arbiters.note_unanswered()
+        endpoint = self._previous = self._arbiters.after(self._previous)
         self._causes.setdefault(endpoint.address, "no answer")
-        self._open[asyncio.create_task(endpoint.send(self._request))] = self._next
-        self._next = (self._next + 1) % len(self._transport.endpoints)
+        self._open[asyncio.create_task(self._arbiters.send(endpoint, self._request))] = endpoint
         self._next_at = now() + self._request.poll + self._hedge_delay()
 
     def _hedge_delay(self) -> float:
@@ -131,22 +131,24 @@ class _Call:
         Returns an arbiter's answer, or raises its refusal. Any other result is counted as a
         failure, and None is returned.
         """
-        index = self._open.pop(attempt)
-        endpoint = self._transport.endpoints[index]
+        endpoint = self._open.pop(attempt)
         try:
             answer = attempt.result()
-        except (httpx.HTTPError, OSError, ConfigError) as error:
+        except SEND_ERRORS as error:
+            self._arbiters.note_unanswered()
             self._request.has_strays |= not isinstance(error, httpx.ConnectError)
             endpoint.reconnect()
             self._fail(endpoint, str(error) or type(error).__name__)
             return None
+        self._arbiters.learn(answer)
         code, detail = str(answer.members.get("code", "")), str(answer.members.get("detail"))
-        if code and self._lacks_majority(index, answer):
+        if code and self._lacks_majority(endpoint, answer):
             endpoint.reconnect()
             self._fail(endpoint, detail)
             return None
         if self._request.fits(answer):
-            self._transport.current, self._transport.last_failure = index, ""
+            self._arbiters.prefer(endpoint)
+            self._transport.last_failure = ""
             return answer
         self._request.has_strays |= answer.status >= 500 or bool(answer.members.get("unsettled"))
         if not code or answer.status < 400:
@@ -154,12 +156,13 @@ class _Call:
             detail = f"an answer with status {answer.status} is not from an arbiter"
         elif answer.status == 401 and not self._has_401:
             self._has_401 = True
-            for each in self._transport.endpoints:
+            for each in self._arbiters.endpoints:
                 each.reconnect()
             self._next_at = now()
             return None
         elif answer.status != 503 or code == "sealed":
-            self._transport.current, self._transport.last_failure = index, ""
+            self._arbiters.prefer(endpoint)
+            self._transport.last_failure = ""
             raise _refusal(answer, code, detail)
         self._code = code or self._code
         # Behind a load balancer, a new connection may reach another arbiter. But keep the
@@ -169,7 +172,7 @@ class _Call:
         self._fail(endpoint, detail, answer.retry_after)
         return None
 
-    def _lacks_majority(self, index: int, answer: Answer) -> bool:
+    def _lacks_majority(self, endpoint: Endpoint, answer: Answer) -> bool:
         """Counts a refusal that may come from a wrong setting of that one arbiter (L11).
 
         Returns whether too few arbiters have sent one, and False for any other answer.
@@ -177,17 +180,19 @@ class _Call:
         is_repeated_401 = answer.status == 401 and self._has_401
         if not answer.members.get("foreign") and not is_repeated_401:
             return False
-        self._refusers.add(index)
-        return 2 * len(self._refusers) <= len(self._transport.endpoints)
+        self._refusers.add(endpoint)
+        return not self._arbiters.is_majority(self._refusers)
 
     def _fail(self, endpoint: Endpoint, cause: str, retry_after: float = 0) -> None:
         self._causes[endpoint.address] = cause
         self._transport.last_failure = f"{endpoint.address}: {cause}"
         self._transport.log.write(logging.DEBUG, self._transport.last_failure)
         self._failures += 1
-        if self._failures % len(self._transport.endpoints):
+        if self._failures < len(self._arbiters.endpoints):
             self._next_at = now()
-        elif not self._request.is_renewal and now() - self._began < RETRY_FOR:
+            return
+        self._failures = 0
+        if not self._request.is_renewal and now() - self._began < RETRY_FOR:
             pause = min(retry_after, _RETRY_AFTER_MAX) + self._backoff * _random.uniform(0.5, 1)
             self._next_at = min(now() + pause, self._began + RETRY_FOR)
             self._backoff = min(2 * self._backoff, _BACKOFF_MAX)

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Self, TypeVar
 
 from ._acquire import complete_key
+from ._arbiters import Arbiters
 from ._asyncio import AsyncClient
 from ._blocking import Client
 from ._clock import now
@@ -86,7 +87,7 @@ class FakeArbiter:
     def _connect(self, kind: type[_AnyClient]) -> _AnyClient:
         service = self._service
         client = kind.__new__(kind)  # __init__ would read the configuration
-        client._runtime = Runtime(lambda: [_Endpoint(service)])
+        client._runtime = Runtime(lambda: Arbiters([_Endpoint(service)]))
         self._runtimes.append(client._runtime)
         return client
 
