@@ -744,3 +744,137 @@ def refusals_have_their_kinds(scene):
     freeze = {"prefix": f"f/{scene.name}", "until_ms": int(time.time() + 600) * 1000, "why": "test"}
     assert ask(ARBITERS[0], "PUT", "/v1/freezes", freeze)[0] == 200
     assert client.acquire(f"f/{scene.name}/key") == "frozen"
+
+
+# ---- changes of the servers
+
+
+def saved_list(scene, addresses):
+    """Returns the text of an .arbiters file for a host that is enrolled with the proxy."""
+    return f"{','.join(scene.proxy.urls)}\n{addresses}\n"
+
+
+def lock_once(scene, client):
+    client.hold(scene.key)
+    assert client.release(scene.key) == "ok"
+
+
+@case("L1")
+def servers_are_all_replaced_under_a_held_lock(scene):
+    old, new = scene.proxy, scene.other_proxy()
+    client = scene.follower(ttl=TTL)
+    token = client.hold(scene.key)
+    old.announces = new.announces = new.addresses
+    until("the client moves", new.seen)
+    old.rule = lambda _: DROP
+    scene.proxy = new
+    scene.await_renewals(3)
+    assert client.holds(scene.key) and scene.holder_token(scene.key) == token
+    assert client.release(scene.key) == "ok"
+
+
+@case("L1")
+def servers_are_replaced_under_a_waiter(scene):
+    old, new = scene.proxy, scene.other_proxy(ARBITERS[:1])
+    rival = scene.take_over(scene.key)
+    client = scene.follower()
+    client.begin(scene.key, wait=120)
+    until("the client waits", lambda: len(old.seen("acquire")) > 1)
+    old.announces = new.addresses
+    client.hold(scene.other_key)
+    scene.give_back(scene.key, rival)
+    assert client.token(scene.key) == scene.holder_token(scene.key)
+    assert client.release(scene.key) == "ok" and new.seen("release")
+
+
+@case("L1")
+def servers_that_were_saved_are_asked_first(scene):
+    new = scene.other_proxy()
+    saved = saved_list(scene, new.addresses)
+    for unusable in f"https://other:1\n{new.addresses}\n", saved.rstrip():
+        lock_once(scene, scene.follower(saved=unusable))
+    assert not new.seen()
+    scene.proxy.rule = lambda _: DROP
+    lock_once(scene, scene.follower(saved=saved))
+
+
+@case("L1")
+def servers_that_are_silent_are_replaced_through_the_configured_addresses(scene):
+    gone, new = scene.other_proxy(ARBITERS[:1]), scene.other_proxy()
+    gone.rule = gone.silence
+    scene.proxy.announces = new.addresses
+    scene.proxy.rule = lambda each: (200, {}) if each.kind == "ready" else DROP
+    scene.follower(saved=saved_list(scene, gone.addresses)).hold(scene.key, wait=60)
+    assert gone.seen() and scene.proxy.seen() == scene.proxy.seen("ready")
+
+
+@case("L1")
+def servers_that_are_impostors_or_unusable_lead_back_to_the_configured_addresses(scene):
+    impostor = scene.other_proxy(ARBITERS[:1], certificate="stranger")
+    client = scene.follower()
+    scene.proxy.on("ready", lambda _: (200, {}))
+
+    def announce(exchange):
+        exchange.announces = f"{impostor.addresses},[:]:1,a..b:1"
+        return exchange.forward()
+
+    scene.proxy.on("acquire", announce)
+    lock_once(scene, client)
+    assert scene.proxy.seen("ready") and not impostor.seen()
+
+
+@case("L1")
+def servers_that_the_operator_or_the_program_has_fixed_stay(scene):
+    new = scene.other_proxy()
+    scene.proxy.announces = new.addresses
+    saved = saved_list(scene, new.addresses)
+    lock_once(scene, scene.client(ttl=120, saved=saved))  # with store_order: listed
+    variables = {"HOLDFAST_STORE": ",".join(scene.proxy.urls)}
+    lock_once(scene, scene.follower(store=new.urls, saved=saved, variables=variables))
+    assert not new.seen()
+
+
+@case("L1")
+def servers_in_a_malformed_header_or_in_an_error_are_ignored(scene):
+    def announce_in_error(exchange):
+        exchange.announces = bait
+        return problem(403, "denied")
+
+    trap = scene.other_proxy(ARBITERS[:1])
+    bait = trap.addresses
+    client = scene.follower()
+    malformed = [
+        "", "a", ":1", "a:", "a:0", "a:65536", "a:+1", "a:\u0661", "\u00e4:1", " a:1", "a:1/path",
+        "user@a:1", "http://a:1", "unix:/socket", "[::1:1", "a" * 256 + ":1", ",".join([bait] * 16),
+    ]
+    for header in "", "," * 20000, *(f"{bait},{rest}" for rest in malformed):
+        scene.proxy.announces = header
+        lock_once(scene, client)
+        assert not trap.seen(), f"the client has followed {header!r}"
+    scene.proxy.announces = None
+    scene.proxy.on("acquire", announce_in_error)
+    assert client.acquire(scene.key) == "denied"
+    scene.proxy.heal()
+    lock_once(scene, client)
+    assert not trap.seen(), "the client has followed an error"
+
+
+@case("L1 L11")
+def servers_that_were_dropped_do_not_count_for_a_majority(scene):
+    def refuse_after_the_move(_):
+        until("the client moves", has_moved.is_set)
+        return 412, {"code": "not-held", "detail": "test", "foreign": True}
+
+    scene.use_arbiters(ARBITERS[:1])
+    old, new, has_moved = scene.proxy, scene.other_proxy(ARBITERS[:1]), threading.Event()
+    client = scene.follower()
+    client.hold(scene.key)
+    client.hold(scene.other_key)
+    old.on("release", refuse_after_the_move)
+    client.send("release", scene.key)
+    until("the release arrives", lambda: old.seen("release"))
+    old.announces = new.addresses
+    client.hold(f"{scene.key}-third")
+    has_moved.set()
+    assert client.expect("released", scene.key)[1] == "ok"
+    assert scene.take(scene.key)

@@ -56,6 +56,8 @@ class Exchange:
         url = urlsplit(self.target)
         _, _, resource, self.name = (*unquote(url.path).split("/", 3), "", "")[:4]
         self.kind = KINDS.get((self.method, resource), "other")
+        if url.path == "/readyz":
+            self.kind = "ready"
         self.members = self.body or dict(parse_qsl(url.query))
         certificate = handler.certificate
         self.sender = certificate["subject"][0][0][1] if certificate else None
@@ -63,6 +65,7 @@ class Exchange:
         self.number = 0  # counts the requests of this kind, from 1
         self.answer = None  # the answer that the client gets
         self.answered_at = None  # when the case's rule has returned that answer
+        self.announces = handler.server.proxy.announces  # a rule may change it for this answer
         self._arbiter = handler.server.arbiter
 
     def describe(self):
@@ -90,15 +93,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
             super().handle()
 
     def serve(self):
-        answer = self.server.proxy.decide(Exchange(self))
+        exchange = Exchange(self)
+        answer = self.server.proxy.decide(exchange)
         if answer is DROP:
             self.close_connection = True
             return
         status, members = answer
         body = b"" if status == 204 else json.dumps(members).encode()
         kind = "application/problem+json" if "title" in members else "application/json"
-        head = f"HTTP/1.1 {status} -\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n"
-        self.wfile.write(head.encode() + body)
+        head = f"HTTP/1.1 {status} -\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n"
+        if exchange.announces is not None:
+            head += f"Holdfast-Arbiters: {exchange.announces}\r\n"
+        self.wfile.write(f"{head}\r\n".encode() + body)
 
     do_GET = do_POST = do_PUT = do_DELETE = serve
 
@@ -110,6 +116,7 @@ class Server(http.server.ThreadingHTTPServer):
 class Proxy:
     def __init__(self, folder, arbiters, certificate):
         self.rule = Exchange.forward  # takes an Exchange, and returns its answer
+        self.announces = None  # the header Holdfast-Arbiters of the answers
         self._log = []
         self._mutex = threading.Lock()
         self._is_closed = threading.Event()
@@ -127,6 +134,7 @@ class Proxy:
             threading.Thread(target=server.serve_forever, daemon=True).start()
             self._servers.append(server)
         self.urls = [f"https://127.0.0.1:{server.server_port}" for server in self._servers]
+        self.addresses = ",".join(url.removeprefix("https://") for url in self.urls)
 
     def decide(self, exchange):
         with self._mutex:

@@ -139,6 +139,12 @@ class Scene(ExitStack):
         self.proxy = Proxy(FOLDER, sockets, certificate)
         self.callback(self.proxy.close)
 
+    def other_proxy(self, sockets=ARBITERS, certificate="server"):
+        """Returns a proxy whose addresses are not in the settings of the clients."""
+        proxy = Proxy(FOLDER, sockets, certificate)
+        self.callback(proxy.close)
+        return proxy
+
     def start_arbiter(self):
         """Starts an arbiter that the case may kill. Returns its process and its socket."""
         path = f"{self.folder}/socket"
@@ -162,16 +168,26 @@ class Scene(ExitStack):
         (self.folder / "new.pem").write_text("".join(part.read_text() for part in parts))
         (self.folder / "new.pem").rename(self.folder / "host.pem")
 
-    def client(self, ttl=8, lock_class="fenced", store=None, can_suspend=False, settings=None):
-        """Starts a client on a host that is enrolled with the proxy, or with `store`."""
+    def follower(self, ttl=120, saved=None, **options):
+        """Starts a client whose settings do not fix the list of arbiters."""
+        settings = {"credentials": "host.pem", "store_order": None}
+        return self.client(ttl, settings=settings, saved=saved, **options)
+
+    def client(self, ttl=8, lock_class="fenced", store=None, can_suspend=False, settings=None,
+               saved=None, variables=None):
+        """Starts a client on a host that is enrolled with the proxy, or with `store`. `saved` is
+        the text of the host's .arbiters file, and `variables` are added to the environment."""
         config = self.folder / f"holdfast{len(self.clients)}.yaml"
         addresses = {"store": store or self.proxy.urls, "store_order": "listed"}
         settings = addresses | (settings or {"credentials": "host.pem"})
         settings = {name: value for name, value in settings.items() if value is not None}
         config.write_text(json.dumps(settings, default=str))
+        if saved:
+            Path(f"{config}.arbiters").write_text(saved)
         command = [*self._adapter, lock_class, str(ttl * 1000), self._sessions]
         # https_proxy names a dead address, because clients must ignore that variable.
         environment = os.environ | {"HOLDFAST_CONFIG": config, "https_proxy": "http://127.0.0.1:1"}
+        environment |= variables or {}
         if can_suspend:
             command = [PROGRAMS / "shifted_clock", self.folder / "resumed", *command]
             environment["HF_RESUMED"] = self.folder / "resumed"
