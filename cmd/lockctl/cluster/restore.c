@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/hex.h"
 #include "cli/phrase.h"
 #include "cmd/lockctl/cluster/backup_setting.h"
@@ -42,6 +43,8 @@ enum { REVISIONS_PER_MS = 60 };
 /* How long we wait for the restored cluster. etcd reads its whole database
  * before it answers. */
 #define START_LIMIT hf_span_ms(300000)
+/* The arbiter keeps the names of the servers here, separated by commas. */
+#define SERVERS_FILE "/var/lib/holdfast-arbiter/servers"
 
 /* ---- scripts, which run in the data directory of a member ---------------- */
 
@@ -320,6 +323,40 @@ static enum hf_err check_cluster_is_down(struct command *command,
     return check_no_member_answers(&command->config, "a member", error);
 }
 
+static int by_name(const void *left, const void *right)
+{
+    const struct cluster_config_member *one = left, *other = right;
+
+    return strcmp(one->name, other->name);
+}
+
+/* Makes the servers that the cluster had last the members of `config`. They may
+ * have changed since the snapshot, so its list counts only if the arbiter of
+ * this server has none. */
+static enum hf_err choose_last_members(const struct snapshot *snapshot,
+                                       struct cluster_config *config,
+                                       struct hf_error *error)
+{
+    struct snapshot last = *snapshot;
+    struct hf_buf saved = HF_BUF_INIT(sizeof(last.servers) - 1);
+
+    if (!config->server)
+        return HF_ERR_OK;
+    /* After a power cut, the file may be empty or full of zeros. */
+    if (!hf_file_read(AT_FDCWD, SERVERS_FILE, &saved) && saved.size &&
+        saved.data[0])
+        snprintf(last.servers, sizeof(last.servers), "%s", saved.data);
+    hf_buf_clear(&saved);
+    if (snapshot_choose_members(&last, config, error) &&
+        snapshot_choose_members(snapshot, config, error))
+        return error->code;
+    /* The arbiter reorders its list, but inspect_members needs the same order
+     * when a restore is resumed. */
+    qsort(config->members, config->member_count, sizeof(*config->members),
+          by_name);
+    return HF_ERR_OK;
+}
+
 /* Chooses the members of the restored cluster: those that the operands name, or
  * else the former ones. */
 static enum hf_err choose_members(struct command *command,
@@ -329,12 +366,12 @@ static enum hf_err choose_members(struct command *command,
     struct cluster_config *config = &command->config;
 
     if (cluster_config_read(&command->former, config->name, error) ||
-        snapshot_choose_members(&command->snapshot, &command->former, error))
+        choose_last_members(&command->snapshot, &command->former, error))
         return error->code;
     if (opts->operand_count
             ? cluster_config_choose(config, (const char *const *)opts->operands,
                                     (size_t)opts->operand_count, error)
-            : snapshot_choose_members(&command->snapshot, config, error))
+            : choose_last_members(&command->snapshot, config, error))
         return error->code;
     if (config->server && !cluster_config_member(config, config->server))
         return hf_error_set(error, HF_ERR_USAGE,
