@@ -20,6 +20,7 @@
 #include "arbiter/setup/program.h"
 #include "base/file.h"
 #include "base/sys.h"
+#include "base/words.h"
 
 enum { TEXT_MAX = 65536, LOCK_WAIT_MS = 120000 };
 
@@ -42,6 +43,7 @@ enum hf_err members_open(struct members *members, const char *authority,
     enum hf_err err = hf_tls_ca_sign(authority, NULL, &ca, &client, error);
 
     hf_buf_init(&members->servers, ARBITER_LIST_MAX);
+    hf_buf_init(&members->strays, ARBITER_LIST_MAX);
     hf_buf_init(&members->output, TEXT_MAX);
     if (!err &&
         (!pass_pem("ETCDCTL_CACERT", &ca) ||
@@ -62,7 +64,27 @@ void members_close(struct members *members)
             (void)poll(NULL, 0, 20);
     }
     hf_buf_clear(&members->servers);
+    hf_buf_clear(&members->strays);
     hf_buf_clear(&members->output);
+}
+
+/* Copy the first name of a list with commas to `to`, and move *list past it.
+ * Returns false at the end of the list. */
+static bool next_name(const char **list, char to[MEMBER_NAME_SIZE])
+{
+    size_t size = *list ? strcspn(*list, ",") : 0;
+
+    if (!size)
+        return false;
+    snprintf(to, MEMBER_NAME_SIZE, "%.*s", (int)size, *list);
+    *list += size + ((*list)[size] == ',');
+    return true;
+}
+
+bool members_is_stray(const struct members *members, const char *name)
+{
+    return members->strays.size &&
+           hf_word_index(members->strays.data, ",", name) >= 0;
 }
 
 static enum hf_err choose_endpoints(const struct members *members,
@@ -70,9 +92,18 @@ static enum hf_err choose_endpoints(const struct members *members,
 {
     const char *names = server ? server : members->servers.data;
     struct hf_buf urls = HF_BUF_INIT(TEXT_MAX);
+    char name[MEMBER_NAME_SIZE];
     bool is_set;
 
-    servers_print(names ? names : "", "https://", 2379, &urls);
+    while (next_name(&names, name)) {
+        if (!members_is_stray(members, name))
+            (void)hf_buf_printf(&urls, "%shttps://%s:2379",
+                                urls.size ? "," : "", name);
+    }
+    if (!urls.size && members->strays.size)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "etcd on %s is a cluster of its own",
+                            members->strays.data);
     is_set = urls.size && !setenv("ETCDCTL_ENDPOINTS", urls.data, 1) &&
              !setenv("ETCDCTL_COMMAND_TIMEOUT", server ? "2s" : "10s", 1);
     hf_buf_clear(&urls);
@@ -106,12 +137,12 @@ static bool read_member(const char *line, struct member *to)
     return true;
 }
 
-enum hf_err members_list(struct members *members, struct hf_error *error)
+/* Fill in `at` and `count`. `server` is as for members_etcdctl. */
+static enum hf_err read_members(struct members *members, const char *server,
+                                struct hf_error *error)
 {
-    struct hf_buf *servers = &members->servers;
-
     members->count = 0;
-    if (members_etcdctl(members, NULL, ARGV("etcdctl", "member", "list"),
+    if (members_etcdctl(members, server, ARGV("etcdctl", "member", "list"),
                         error))
         return error->code;
     for (char *rest = members->output.data;
@@ -121,6 +152,31 @@ enum hf_err members_list(struct members *members, struct hf_error *error)
     if (!members->count)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "etcdctl lists no members");
+    return HF_ERR_OK;
+}
+
+enum hf_err members_find_strays(struct members *members, struct hf_error *error)
+{
+    const char *names = members->servers.data;
+    struct hf_buf *strays = &members->strays;
+    char name[MEMBER_NAME_SIZE];
+
+    if (!names || !strchr(names, ','))
+        return HF_ERR_OK;
+    while (next_name(&names, name)) {
+        if (!read_members(members, name, error) && members->count == 1)
+            (void)hf_buf_printf(strays, "%s%s", strays->size ? "," : "", name);
+    }
+    return strays->failed ? hf_error_set(error, HF_ERR_NOMEM, "out of memory")
+                          : HF_ERR_OK;
+}
+
+enum hf_err members_list(struct members *members, struct hf_error *error)
+{
+    struct hf_buf *servers = &members->servers;
+
+    if (read_members(members, NULL, error))
+        return error->code;
     hf_buf_reset(servers);
     for (size_t i = 0; i < members->count; i++) {
         if (!members->at[i].is_learner)

@@ -13,11 +13,11 @@
 
 #include "base/buf.h"
 
-enum { MEMBERS_MAX = 16 };
+enum { MEMBERS_MAX = 16, MEMBER_NAME_SIZE = 64 };
 
 struct member {
-    char id[17];   /* in hexadecimal */
-    char name[64]; /* the host in its peer URL */
+    char id[17];                 /* in hexadecimal */
+    char name[MEMBER_NAME_SIZE]; /* the host in its peer URL */
     bool has_started;
     bool is_learner; /* it copies the data, but does not vote yet */
 };
@@ -27,6 +27,7 @@ struct members {
     struct member at[MEMBERS_MAX]; /* from the last members_list */
     size_t count;
     struct hf_buf servers; /* the names of those to ask, separated by commas */
+    struct hf_buf strays;  /* likewise, from members_find_strays */
     struct hf_buf output;  /* of the last etcdctl */
     pid_t locker;          /* the process of members_lock, or 0 */
 };
@@ -45,6 +46,13 @@ enum hf_err members_etcdctl(struct members *members, const char *server,
                             const char *const *argv, struct hf_error *error);
 /* Read the list of members, and ask its voting members from now on. */
 enum hf_err members_list(struct members *members, struct hf_error *error);
+/* Find those of `servers` whose etcd is a cluster of its own. They are not
+ * asked any more, and count as not answering. Call this before members_list.
+ * Error: NOMEM. */
+enum hf_err members_find_strays(struct members *members,
+                                struct hf_error *error);
+/* Has members_find_strays found this server? */
+bool members_is_stray(const struct members *members, const char *name);
 /* Return the member `name`, in any case of letters, or NULL. */
 const struct member *members_find(const struct members *members,
                                   const char *name);

@@ -52,7 +52,7 @@ static enum hf_err connect_etcd(struct resize *resize, struct hf_error *error)
         return error->code;
     if (!servers_load(resize->options, &members->servers))
         (void)hf_buf_add_str(&members->servers, own.name);
-    if (members_list(members, error))
+    if (members_find_strays(members, error) || members_list(members, error))
         return hf_error_wrap(
             error, "no majority of the servers answers, so nothing was "
                    "changed; start them, or see \"Restore\" in operations.md");
@@ -92,6 +92,17 @@ static enum hf_err plan_servers(struct resize *resize,
     struct members *members = &resize->members;
     const struct member *known = members_find(members, resize->name);
 
+    for (size_t i = 0; i < members->count; i++) {
+        const char *name = members->at[i].name;
+
+        /* The new server would ask it for the members, and could join it. */
+        if (members_is_stray(members, name))
+            return hf_error_set(
+                error, HF_ERR_UNAVAILABLE,
+                "etcd on %s is a cluster of its own, so nothing was changed; "
+                "first run: arbiter remove %s",
+                name, name);
+    }
     if (!known && members_check_room(members, error))
         return error->code;
     plan->server = known ? known->name : resize->name;
