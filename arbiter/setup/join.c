@@ -327,6 +327,17 @@ static enum hf_err check_existing_file(struct join *join, enum file file,
                                   "cannot read %s", place->path);
     if (errnum || is_right)
         return HF_ERR_OK;
+    /* Moving only this file would leave certificates for the former name. */
+    if (join->plan.is_added && place->match == FIRST_LINE &&
+        join->exists[MEMBER])
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "the first line of %s is not that of the server %s, so nothing was "
+            "changed. "
+            "To rename a server, run arbiter remove with its old name, stop "
+            "holdfast-etcd and holdfast-arbiter here, "
+            "and move /etc/holdfast and " ETCD_DATA " away",
+            place->path, join->plan.server);
     return hf_error_set(error, HF_ERR_CONFIG,
                         "%s belongs to another set-up, so nothing was changed; "
                         "%s",

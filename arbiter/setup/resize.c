@@ -115,6 +115,20 @@ static enum hf_err plan_servers(struct resize *resize,
     return arbiter_join_file_check(plan, error);
 }
 
+/* A misspelled name would end up in the files and certificates of the new
+ * server, where no other server can reach it. */
+static enum hf_err check_name_resolves(struct resize *resize,
+                                       struct hf_error *error)
+{
+    if (!program_run(&resize->members.output,
+                     ARGV("getent", "ahosts", "--", resize->name), error))
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "cannot look up %s, so nothing was changed; use a name "
+                        "by which all servers and hosts reach that machine",
+                        resize->name);
+}
+
 static enum hf_err compose_join_file(struct resize *resize, struct hf_buf *to,
                                      struct hf_error *error)
 {
@@ -133,6 +147,7 @@ static enum hf_err compose_join_file(struct resize *resize, struct hf_buf *to,
         (void)hf_buf_printf(&settings, "arbiters: \"%s\"\n", options->arbiters);
     if (read_cluster_name(cluster, error) ||
         plan_servers(resize, &plan, error) ||
+        check_name_resolves(resize, error) ||
         read_server_file(ARBITER_STATE "/tls/" HF_TLS_CA_FILE, &authority,
                          error) ||
         policy_files_print(options, &settings, &classes, error)) {
