@@ -6,7 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "arbiter/config/paths.h"
 #include "arbiter/log/log.h"
 #include "base/words.h"
 #include "store/batch/batch.h"
@@ -18,20 +17,6 @@ static struct hf_store *etcd_of(const struct daemon *daemon)
     return hf_batch_inner(daemon->stores[0].store);
 }
 
-static void print_endpoints(const struct arbiter_options *options,
-                            const char *names, struct hf_buf *to)
-{
-    struct arbiter_address own;
-    struct hf_error ignored;
-
-    servers_print(names, "https://", 2379, to);
-    /* Keep the local member even if it was removed. If this server joins again,
-     * it may be the only member that we know. */
-    if (!arbiter_public_address(options, &own, &ignored) &&
-        hf_word_index(names, ",", own.name) < 0)
-        servers_print(own.name, ",https://", 2379, to);
-}
-
 const char *membership_store(const struct arbiter_options *options,
                              struct hf_buf *room)
 {
@@ -41,7 +26,7 @@ const char *membership_store(const struct arbiter_options *options,
 
     if (servers_load(options, &saved)) {
         (void)hf_buf_add_str(room, "etcd:");
-        print_endpoints(options, saved.data, room);
+        servers_print(saved.data, "https://", 2379, room);
     }
     hf_buf_clear(&saved);
     if (!room->size || room->failed ||
@@ -55,7 +40,7 @@ static enum hf_err set_endpoints(struct daemon *daemon, struct hf_error *error)
     struct hf_buf urls = HF_BUF_INIT(ARBITER_LIST_MAX);
     enum hf_err err;
 
-    print_endpoints(daemon->options, daemon->servers, &urls);
+    servers_print(daemon->servers, "https://", 2379, &urls);
     err = urls.failed
               ? hf_error_set(error, HF_ERR_NOMEM, "out of memory")
               : hf_etcd_set_endpoints(etcd_of(daemon), urls.data, error);
