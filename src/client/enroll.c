@@ -219,6 +219,7 @@ static enum hf_err check_existing_settings(struct enrolling *enrolling,
                                            struct hf_error *error)
 {
     struct hf_config *config = &enrolling->config;
+    char path[HF_CREDENTIALS_PATH_SIZE];
     char name[HF_HOST_NAME_SIZE] = "";
     X509 *certificate;
 
@@ -228,6 +229,10 @@ static enum hf_err check_existing_settings(struct enrolling *enrolling,
                             "those lines to enroll this host",
                             hf_config_file());
     if (!config->credentials)
+        return HF_ERR_OK;
+    /* A reinstalled host may have got its settings back, but not its key. */
+    hf_config_credentials_path(hf_config_file(), config->credentials, path);
+    if (access(path, F_OK) != 0 && errno == ENOENT)
         return HF_ERR_OK;
     if (hf_config_read_credentials(hf_config_file(), config, error))
         return error->code;

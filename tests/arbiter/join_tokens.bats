@@ -331,6 +331,15 @@ job_ends_well() {
     within 30 eval 'ask GET /v1/trail | grep "cert:web1 certificates: replaced by join token"'
 }
 
+@test "L45: a host that has its settings but has lost its credentials comes back" {
+    serve
+    joins web1 "$(token)"
+    rm web1/web1.pem
+    exits 77 'create --replace --names=web1' joins web1 "$(token)"
+    joins web1 "$(replacing web1)"
+    at web1 lockrun --key=t/k -- true
+}
+
 @test "L45: enrolling a revoked host either works or fails, by token and by hand" {
     serve
     joins web1 "$(token)"
