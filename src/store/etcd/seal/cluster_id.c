@@ -45,5 +45,5 @@ enum hf_err hf_etcd_check_cluster_id(struct hf_etcd *etcd, uint64_t expected,
     hf_grpc_avoid(etcd->grpc, round->cluster_id, round->member_id);
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
                         "it belongs to another cluster; if that has replaced "
-                        "ours, list only its members in the setting store");
+                        "ours, see \"another cluster id\" in arbiter(8)");
 }
