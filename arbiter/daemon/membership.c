@@ -66,6 +66,11 @@ static void use_servers(struct daemon *daemon, const char *names)
         arbiter_log(ARBITER_NOTICE, "the servers are %s", names);
         peers_free(daemon->peers);
         daemon->peers = peers;
+        /* A removed server names itself too, because a firewall or missing DNS
+         * names may keep its clients from all the others. */
+        if (!addresses.failed &&
+            hf_word_index(addresses.data, ",", options->address) < 0)
+            (void)hf_buf_printf(&addresses, ",%s", options->address);
         if (!servers_are_fixed(options) && !addresses.failed)
             snprintf(daemon->arbiters, sizeof(daemon->arbiters), "%s",
                      addresses.data);
