@@ -424,7 +424,7 @@ static enum hf_err contact_arbiters(struct hf_sys *sys, const char *store,
                                     struct hf_error *error)
 {
     const struct hf_open_options options = {.store = store};
-    struct hf_request request = {.kind = HF_REQUEST_MAP_SHOW};
+    struct hf_request request = {.kind = HF_REQUEST_FREEZE_LIST};
     struct hf_transport *transport;
     enum hf_err err;
 
