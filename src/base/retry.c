@@ -33,6 +33,7 @@ void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
         .first = endpoints->current,
         .began_at = now,
         .failed_at = HF_TIME_NEVER,
+        .silent_since = HF_TIME_NEVER,
         .send_at = now,
         .give_up_at = hf_time_add(hf_time_add(now, plan->wait), plan->timeout),
     };
@@ -125,6 +126,7 @@ enum hf_retry_action hf_retry_next(struct hf_retry *retry, struct hf_time now,
         .sent_at = now,
     };
     retry->sent++;
+    retry->silent_since = now;
     retry->send_at = hedge_at(retry, now);
     return HF_RETRY_SEND;
 }
@@ -132,6 +134,15 @@ enum hf_retry_action hf_retry_next(struct hf_retry *retry, struct hf_time now,
 struct hf_time hf_retry_wake_at(const struct hf_retry *retry)
 {
     return hf_time_min(retry->send_at, retry->give_up_at);
+}
+
+void hf_retry_progressed(struct hf_retry *retry, struct hf_time at)
+{
+    if (retry->plan.is_urgent || at.ns <= retry->silent_since.ns)
+        return;
+    retry->send_at =
+        hf_time_add(retry->send_at, hf_time_since(at, retry->silent_since));
+    retry->silent_since = at;
 }
 
 void hf_retry_failed(struct hf_retry *retry, size_t slot,
@@ -142,6 +153,7 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
     struct hf_time last;
 
     retry->attempts[slot].is_open = false;
+    retry->silent_since = HF_TIME_NEVER;
     retry->failed_at = hf_time_min(retry->failed_at, now);
     retry->quiet_until =
         hf_time_max(retry->quiet_until, hf_time_add(now, retry_after));

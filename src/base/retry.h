@@ -12,6 +12,8 @@
  *   dead one.
  * - The more addresses are silent, the likelier it is that the service is busy.
  *   So the delay before a hedge grows with their number, and has jitter.
+ * - That delay begins again when an attempt makes progress. So a client does
+ * not take its own slowness, or the sum of several short waits, for silence.
  */
 #ifndef HF_BASE_RETRY_H
 #define HF_BASE_RETRY_H
@@ -76,6 +78,9 @@ struct hf_retry {
     struct hf_time failed_at; /* the time of the first failure */
     /* The service has asked us not to begin a new round before this time. */
     struct hf_time quiet_until;
+    /* Since when the delay before the next hedge has been running, or
+     * HF_TIME_NEVER if `send_at` is due to a failure. */
+    struct hf_time silent_since;
     struct hf_time send_at;
     struct hf_time give_up_at;
 };
@@ -98,6 +103,12 @@ enum hf_retry_action hf_retry_next(struct hf_retry *retry, struct hf_time now,
 
 /* Return when to call hf_retry_next again if no answer arrives. */
 struct hf_time hf_retry_wake_at(const struct hf_retry *retry);
+
+/*
+ * Report that an open attempt made progress at the time `at`. Unless the plan
+ * is urgent, that postpones the next hedge. A repeated report has no effect.
+ */
+void hf_retry_progressed(struct hf_retry *retry, struct hf_time at);
 
 /*
  * Report that the attempt in `slot` has failed. `retry_after` is the pause that

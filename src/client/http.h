@@ -39,6 +39,10 @@ struct hf_http_call {
     /* Until the request is sent, what the call is waiting for, such as "the TLS
      * handshake". It is used in error messages. */
     const char *stage;
+    /* When the call last began a TLS handshake or sent its request, and so
+     * began to wait for the arbiter. It stays 0 if the client does not track
+     * that. */
+    struct hf_time progressed_at;
 
     /* The result. If `status` is 0, no answer has arrived and `error` says
      * why. */

@@ -48,7 +48,12 @@ struct host_list {
 struct https_client {
     struct hf_http_client client; /* must be first */
     CURLM *multi;
+    CURLSH *pool; /* the connections of `multi` and of https_send_and_wait */
     struct hf_time now;
+    /* `sys` measures how long libcurl has been running since `run_began_at`.
+     * Its clock may differ from the caller's, which `now` is from. */
+    struct hf_sys sys;
+    struct hf_time run_began_at;
     char *store;
     struct host_list hosts;      /* behind client.addresses */
     struct host_list configured; /* those of `store` */
@@ -68,6 +73,7 @@ struct https_client {
 
 /* The libcurl state of one call. */
 struct transfer {
+    struct https_client *client;
     struct hf_http_call *call;
     struct host *host;
     CURL *easy;
@@ -155,21 +161,30 @@ static void follow(struct https_client *client, const char *list)
     struct hf_buf urls = HF_BUF_INIT(HF_DISCOVERY_BYTES_MAX);
     struct host_list wanted;
     struct hf_error ignored;
-    struct hf_sys sys;
 
     hf_store_of_addresses(list, &urls);
     if (!urls.failed &&
         !read_hosts(*list ? urls.data : client->store, &wanted, &ignored) &&
         replace_hosts(client, &wanted)) {
         client->client.list_version++;
-        hf_sys_init_real(&sys);
         /* If this fails, the next process learns the list again. */
-        (void)hf_discovery_save(&sys, client->store, list);
+        (void)hf_discovery_save(&client->sys, client->store, list);
     }
     hf_buf_clear(&urls);
 }
 
 /* ---- callbacks of libcurl ------------------------------------------------ */
+
+/* Set the call's `progressed_at`. On a busy host the cryptography can take
+ * seconds, so `now` alone would be too early. */
+static void note_progress(struct transfer *transfer)
+{
+    struct https_client *client = transfer->client;
+    struct hf_span spent =
+        hf_time_since(client->sys.steady(&client->sys), client->run_began_at);
+
+    transfer->call->progressed_at = hf_time_add(client->now, spent);
+}
 
 static int before_look_up(void *resolver, void *reserved, void *context)
 {
@@ -204,6 +219,7 @@ static CURLcode before_handshake(CURL *easy, void *tls, void *context)
 
     (void)easy;
     transfer->call->stage = "the TLS handshake";
+    note_progress(transfer);
     if (transfer->arbiter_id)
         hf_require_spiffe_id(tls, transfer->arbiter_id);
     return CURLE_OK;
@@ -212,7 +228,8 @@ static CURLcode before_handshake(CURL *easy, void *tls, void *context)
 static int before_request(void *context, char *ip, char *own_ip, int port,
                           int own_port)
 {
-    struct hf_http_call *call = context;
+    struct transfer *transfer = context;
+    struct hf_http_call *call = transfer->call;
 
     (void)ip;
     (void)own_ip;
@@ -221,6 +238,7 @@ static int before_request(void *context, char *ip, char *own_ip, int port,
     call->stage = "the connection";
     call->was_resent = call->is_sent;
     call->is_sent = true;
+    note_progress(transfer);
     return CURL_PREREQFUNC_OK;
 }
 
@@ -328,12 +346,10 @@ static void read_credentials(struct https_client *client)
 {
     struct hf_config config;
     struct hf_error error;
-    struct hf_sys sys;
 
     client->read_at = hf_time_add(client->now, hf_span_ms(READ_MS));
-    hf_sys_init_real(&sys);
     if (!client->config.store ||
-        hf_config_read(&sys, hf_config_file(), &config, &error))
+        hf_config_read(&client->sys, hf_config_file(), &config, &error))
         return;
     if (config.store && strcmp(config.store, client->config.store) == 0 &&
         !hf_config_read_credentials(hf_config_file(), &config, &error) &&
@@ -400,7 +416,7 @@ static void set_stage_callbacks(struct transfer *transfer)
         transfer->arbiter_id)
         curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
     curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, before_request);
-    curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer->call);
+    curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer);
 }
 
 static bool set_up_transfer(const struct https_client *client,
@@ -420,6 +436,7 @@ static bool set_up_transfer(const struct https_client *client,
     is_set = hf_curl_set_up(easy, &options);
     free(url);
     if (!is_set || !set_route(&client->config, transfer) ||
+        curl_easy_setopt(easy, CURLOPT_SHARE, client->pool) ||
         curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method))
         return false;
     set_stage_callbacks(transfer);
@@ -444,6 +461,7 @@ static struct transfer *transfer_new(struct https_client *client,
     if (!transfer)
         return NULL;
     call->conn = transfer;
+    transfer->client = client;
     transfer->call = call;
     transfer->host = call->request == &lookup
                          ? &client->configured.at[call->address]
@@ -717,6 +735,7 @@ static void https_run(struct hf_http_client *self, struct hf_time now)
     int left;
 
     client->now = now;
+    client->run_began_at = client->sys.steady(&client->sys);
     run_curl(client);
     while ((message = curl_multi_info_read(client->multi, &left))) {
         struct transfer *transfer;
@@ -741,6 +760,8 @@ static void https_close(struct hf_http_client *self)
     end_lookups(client);
     if (client->multi)
         curl_multi_cleanup(client->multi);
+    if (client->pool)
+        curl_share_cleanup(client->pool);
     if (client->client.fd >= 0)
         close(client->client.fd);
     hf_config_clear(&client->config);
@@ -797,12 +818,15 @@ enum hf_err hf_https_client_new(const char *store, const char *addresses,
 
     if (!client)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    hf_sys_init_real(&client->sys);
     client->client.ops = &https_ops;
     client->client.wake_at = HF_TIME_NEVER;
     client->client.fd = epoll_create1(EPOLL_CLOEXEC);
     err = set_addresses(client, store, addresses, error);
     if (!err && client->client.fd >= 0 &&
         curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK)
+        client->pool = hf_curl_pool_new();
+    if (client->pool)
         client->multi = curl_multi_init();
     if (!err && !client->multi)
         err = hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot start libcurl");

@@ -449,6 +449,29 @@ static void L31_busy_arbiters_get_few_attempts(void **state)
         assert_int_equal(world.requests[i], 1);
 }
 
+static void progress_restarts_the_delay_before_a_hedge(void **state)
+{
+    (void)state;
+    begin(3, 60000);
+    world.faults[0] = SILENT;
+    assert_int_equal(run(2900), HF_SESSION_NO_EVENT);
+    world.flights[0].call->progressed_at = now();
+    assert_int_equal(run(2900), HF_SESSION_NO_EVENT);
+    assert_int_equal(world.requests[1], 0);
+    assert_int_equal(run(1110), HF_SESSION_GRANTED);
+}
+
+static void progress_does_not_delay_the_hedge_of_a_release(void **state)
+{
+    (void)state;
+    hold(3, 60000);
+    world.faults[0] = SILENT;
+    hf_session_release(world.session, now(), wall);
+    assert_int_equal(run(2900), HF_SESSION_NO_EVENT);
+    world.flights[0].call->progressed_at = now();
+    assert_int_equal(run(1110), HF_SESSION_RELEASED);
+}
+
 static void a_waiter_leaves_a_silent_arbiter(void **state)
 {
     (void)state;
@@ -591,6 +614,8 @@ int main(void)
         cmocka_unit_test(every_request_gets_past_a_dead_address),
         cmocka_unit_test(a_silent_arbiter_delays_a_start_by_3_to_4_seconds),
         cmocka_unit_test(L31_busy_arbiters_get_few_attempts),
+        cmocka_unit_test(progress_restarts_the_delay_before_a_hedge),
+        cmocka_unit_test(progress_does_not_delay_the_hedge_of_a_release),
         cmocka_unit_test(a_waiter_leaves_a_silent_arbiter),
         cmocka_unit_test(an_approval_is_never_sent_twice),
         cmocka_unit_test(a_refusal_outweighs_a_dead_address),

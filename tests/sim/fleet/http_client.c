@@ -61,6 +61,7 @@ static void send_request(struct sim_client *client,
     socket_send(connection->socket,
                 packet_new(PACKET_DATA, 0, text.data, text.size));
     connection->call->is_sent = true;
+    connection->call->progressed_at = machine_steady(client->machine);
     hf_buf_clear(&text);
 }
 
