@@ -150,7 +150,8 @@ static int64_t queue_handshake(const struct socket *socket)
     if (socket->remote == machine)
         return world.now;
     machine->handshakes_end_at =
-        MAX(machine->handshakes_end_at, world.now) + machine->handshake_time;
+        MAX(machine->handshakes_end_at, world.now) + machine->handshake_time +
+        network_link(socket->remote, machine)->handshake_time;
     return machine->handshakes_end_at;
 }
 
@@ -236,6 +237,7 @@ struct socket *socket_connect(struct machine *from, struct machine *to,
     struct endpoint *client = &connection->client;
 
     last_id++;
+    from->connections_opened++;
     set_up(client, connection, &connection->server, from, to);
     set_up(&connection->server, connection, client, to, from);
     connection->opener = task_current();

@@ -61,6 +61,8 @@ struct link {
     int refusals; /* While this is above 0, new connections are refused. */
     /* Added to the normal latency, which is a fraction of a millisecond. */
     int64_t delay;
+    /* Added to the time that the receiving machine needs for a handshake. */
+    int64_t handshake_time;
 };
 
 /* Allocate a packet with a copy of `data`, which may be NULL if `size` is 0. */

@@ -177,10 +177,15 @@ static size_t draw_kinds(struct hf_sim_random *random,
     size_t count = (size_t)between(random, most / 2, most);
     int64_t swarm_size = between(random, 1, 8);
     enum fault_kind swarm[8];
+    struct hf_sim_random crowd = world_random("crowd", 0);
 
     if (pinned_fault_count) {
         memcpy(to, pinned_faults, sizeof(pinned_faults));
         return pinned_fault_count;
+    }
+    if (one_in(&crowd, 40)) {
+        to[0] = FAULT_CROWD;
+        return 1;
     }
     for (int64_t i = 0; i < swarm_size; i++)
         swarm[i] = (enum fault_kind)between(random, 0, FAULT_ERRATIC - 1);

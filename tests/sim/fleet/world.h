@@ -73,6 +73,7 @@ struct machine {
      * machine performs one at a time, and is busy until `handshakes_end_at`. */
     int64_t handshake_time;
     int64_t handshakes_end_at;
+    size_t connections_opened; /* by this machine, so far */
 };
 
 struct world {
