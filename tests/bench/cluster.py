@@ -20,6 +20,8 @@ parser.add_argument("--size", type=int, default=1000,
                     help="wrappers at once; the other scenes scale with it")
 parser.add_argument("--go-client", action="store_true", help="measure only the Go client")
 parser.add_argument("--one-job", action="store_true", help="measure only single jobs of lockrun")
+parser.add_argument("--cycles", action="store_true",
+                    help="stop after the comparisons with raw transactions")
 for name in "folder", "etcdctl", "urls":
     parser.add_argument(name)
 parser.add_argument("pids", type=int, nargs=4, help="of the members and the arbiter")
@@ -91,13 +93,13 @@ def arbiter_cpu():
         return int(file.read().split()[0]) / 1e9
 
 
-def cycles(clients, grants):
+def cycles(clients, grants, *options):
     """Runs tests/bench/cycles. For each figure, returns the results through the arbiter and
     those with raw etcd."""
     def measure(place):
         cpu, count, own = etcd_cpu(), commits(urls[0]), arbiter_cpu()
         figures = subprocess.check_output([f"{programs}/cycles",
-                                           place, str(clients), str(grants)]).split()
+                                           place, str(clients), str(grants), *options]).split()
         return (*map(float, figures), 1e6 * (etcd_cpu() - cpu) / grants,
                 (commits(urls[0]) - count) / grants, 1e6 * (arbiter_cpu() - own) / grants)
 
@@ -238,7 +240,11 @@ row("commits for a job, one client", [round(n, 1) for n in one["commits"][0]], m
 row("commits for a job, 64 clients", many["commits"][0], most=0.1)
 row("ms for a grant, p50, beside a raw transaction", *one["p50"], most=1.4)
 row("jobs/s of 64 clients, beside pairs of raw transactions", *many["rate"], least=1.1)
+row("the same for locks without an outcome, as libraries take them",
+    *cycles(64, 4 * args.size, "--no-outcome")["rate"], least=1.1)
 row("µs of etcd's CPU for a job, beside a pair of raw transactions", *many["cpu"], most=0.8)
+if args.cycles:
+    raise SystemExit
 beside_mutex("jobs/s of 64 clients", "cycles")
 
 wall = single_jobs()

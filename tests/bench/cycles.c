@@ -7,7 +7,9 @@
  * put" and then "delete". The program prints the grants per second, and the
  * median and 99th percentile of the time for a grant in milliseconds.
  *
- * usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS
+ * With --no-outcome a release has no outcome, like that of a client library.
+ *
+ * usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS [--no-outcome]
  */
 #include <err.h>
 #include <poll.h>
@@ -38,6 +40,7 @@ static struct hf_grpc *grpc;
 static struct hf_sys sys;
 static int64_t times[GRANTS_MAX];
 static size_t wanted, asked, granted, released;
+static const char *outcome = "&outcome=exit&ran_ms=1";
 
 static void ask_etcd(struct client *client)
 {
@@ -83,11 +86,10 @@ static void ask(struct client *client)
         ask_etcd(client);
     else if (client->holds)
         dprintf(fd,
-                "DELETE /v1/locks/%s?token=%llu&session=%.32s&last=true"
-                "&outcome=exit&ran_ms=1 "
+                "DELETE /v1/locks/%s?token=%llu&session=%.32s&last=true%s "
                 "HTTP/1.1\r\nHost: a\r\n\r\n",
                 client->key, strtoull(after(client, "\"token\":\""), NULL, 10),
-                after(client, "\"session\":\""));
+                after(client, "\"session\":\""), outcome);
     else
         dprintf(fd,
                 "POST /v1/locks/%s HTTP/1.1\r\nHost: a\r\nContent-Length: "
@@ -177,13 +179,18 @@ static int by_time(const void *left, const void *right)
 
 int main(int argc, char **argv)
 {
-    size_t count = argc == 4 ? strtoul(argv[2], NULL, 10) : 0;
+    size_t count;
     struct hf_time from;
     double seconds;
 
+    if (argc == 5 && strcmp(argv[4], "--no-outcome") == 0) {
+        outcome = "";
+        argc--;
+    }
+    count = argc == 4 ? strtoul(argv[2], NULL, 10) : 0;
     wanted = count ? strtoul(argv[3], NULL, 10) : 0;
     if (count > CLIENTS_MAX || !wanted || wanted > GRANTS_MAX)
-        errx(64, "usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS");
+        errx(64, "usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS [--no-outcome]");
     hf_sys_init_real(&sys);
     if (strstr(argv[1], "://"))
         connect_etcd(argv[1]);

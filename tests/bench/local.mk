@@ -18,6 +18,8 @@ EXTRA_DIST += tests/bench/enroll
 # More new clients than an arbiter can take: `./dev bench minute`.
 EXTRA_DIST += tests/bench/minute tests/bench/minute.py
 CLEANFILES += minute.svg
+# The CPU time that the servers need for a fleet: `./dev bench sizing`.
+EXTRA_DIST += tests/bench/sizing tests/bench/sizing.py
 # How far `lockaudit tail` lags behind: `./dev bench audit`.
 EXTRA_DIST += tests/bench/audit
 # Queries of a long audit history, and listing very many locks: `./dev bench history`.
