@@ -66,6 +66,12 @@ func (c *cluster) writeCredentials(others ...*credential) {
 		check(os.WriteFile("/run/new.pem", text, 0o600))
 		check(os.Rename("/run/new.pem", "/run/"+name+".pem"))
 	}
+	c.readCredentials()
+}
+
+// readCredentials makes the clients in this process use the files of writeCredentials.
+func (c *cluster) readCredentials() {
+	roots, own := must(os.ReadFile("/run/ca.pem")), must(os.ReadFile("/run/host.pem"))
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: c.arbiters[0].dnsName(),
 		Certificates: []tls.Certificate{must(tls.X509KeyPair(own, own))}, CurvePreferences: []tls.CurveID{tls.X25519}}
 	config.RootCAs.AppendCertsFromPEM(roots)

@@ -5,12 +5,10 @@ package main
 // Faults that are aimed at holders. Each brings its own clients, on the host "victim".
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -303,44 +301,6 @@ func rivals(c *cluster) {
 		slow.Wait()
 		clients[2].acquire(key, "exclusive", shortTTL, 0)
 	}
-}
-
-// crowd makes many holders, each with its own connection, disappear at once. Their
-// successors start immediately, and wait until all those leases run out together.
-func crowd(c *cluster) {
-	prefix, from := c.newKey("crowd"), now()
-	for life := range 2 {
-		var all sync.WaitGroup
-		var holding atomic.Int64
-		ctx, kill := context.WithCancel(context.Background())
-		began := now()
-		for i := range c.Crowd {
-			all.Go(func() {
-				one := c.client(fmt.Sprint("crowd", i), c.victim, i)
-				one.patience = c.crowdTTL()
-				defer one.http.CloseIdleConnections()
-				for ctx.Err() == nil {
-					l := one.acquire(fmt.Sprint(prefix, "/", i), "exclusive", c.crowdTTL(), time.Minute)
-					if l != nil && one.renew(l) == "renewed" {
-						holding.Add(1)
-						one.keep(ctx, l)
-						holding.Add(-1)
-					}
-				}
-			})
-		}
-		await("the whole crowd holds its keys", func() bool { return holding.Load() == int64(c.Crowd) })
-		if life == 1 {
-			measure(settled, now()-began-c.crowdTTL().Microseconds())
-		}
-		note("%d clients are killed", c.Crowd)
-		kill()
-		all.Wait()
-	}
-	measure(refused, 1e6*int64(len(c.find(func(e event) bool {
-		mayLapse := strings.HasPrefix(e.Key, "gate/load/") || strings.HasPrefix(e.Key, "gate/alternating/")
-		return e.From > from && e.What == "renew" && (e.Answer == "refused" || e.Answer == "gone") && !mayLapse
-	}))))
 }
 
 func (p plan) crowdTTL() time.Duration   { return max(p.TTL, 2*shortTTL) }

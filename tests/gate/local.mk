@@ -4,8 +4,9 @@ EXTRA_DIST += tests/gate
 if HAVE_ETCD
 SUITES += gate
 suite_gate = tests/gate/check
-RELEASE_SUITES += gate_mutants
+RELEASE_SUITES += gate_mutants proofs
 suite_gate_mutants = tests/gate/check-mutants
+suite_proofs = tests/gate/check-proofs
 check_PROGRAMS += tests/gate/holder
 tests_gate_holder_SOURCES = tests/gate/library/holder.c
 tests_gate_holder_LDADD = libholdfast.so.0

@@ -37,6 +37,7 @@ type plan struct {
 	Faults          []string
 	TTL, Age        time.Duration
 	Crowd           int
+	RunsAlone       bool   // no other history may compete for the processors
 	Mutant, Planted string // the mutant's name, and the path of its program
 	Database        string
 }
@@ -65,7 +66,8 @@ var (
 	ttlFlag   = flag.Duration("ttl", shortTTL, "of the holders in holder-* and crowd, in whole seconds")
 	ageFlag   = flag.Duration("age", 2*time.Second, "of the snapshot in restore")
 	crowdFlag = flag.Int("crowd", 50, "clients in crowd")
-	full      = flag.Bool("full", false, "add the scenarios for a release at their full size; takes 30 minutes, or -age")
+	proofs    = flag.Bool("proofs", false, "add the four proofs, three times each; takes 35 minutes, or 5 and -age")
+	full      = flag.Bool("full", false, "add -proofs, and 300 more faults of leaders and holders")
 	mutate    = flag.String("mutants", "", "add these mutants, with commas in between, or \"all\"")
 	timed     = flag.Bool("timed", false, "also fail if a time misses its target or a session is lost; for quiet machines")
 	jobs      = flag.Int("j", 3*runtime.NumCPU(), "histories that run side by side")
@@ -93,22 +95,29 @@ func plans(seeds int) (all []plan) {
 			Faults: slices.Repeat(names, times), TTL: *ttlFlag, Age: *ageFlag, Crowd: *crowdFlag})
 		return &all[len(all)-1]
 	}
-	if *full {
+	if *proofs || *full {
 		age := 30 * time.Minute
 		flag.Visit(func(f *flag.Flag) {
 			if f.Name == "age" {
 				age = *ageFlag
 			}
 		})
-		add("restore", *firstSeed, 1, "restore").Age = age
-		add("holder-stopped", *firstSeed, 1, "holder-stopped").TTL = 15 * time.Second
+		for i := range uint64(3) {
+			add(fmt.Sprint("restore-", i), *firstSeed+i, 1, "restore").Age = age
+		}
+		add("holder-stopped", *firstSeed, 3, "holder-stopped").TTL = 15 * time.Second
+		add("leader-cut", *firstSeed, 3, "leader-cut").RunsAlone = true
+		for i := range uint64(3) {
+			p := add(fmt.Sprint("crowd-", i), *firstSeed+i, 1, "crowd")
+			p.Crowd, p.TTL, p.RunsAlone = 2000, 15*time.Second, true
+		}
+	}
+	if *full {
 		for i := range uint64(5) {
 			add(fmt.Sprint("leader-cut-", i), *firstSeed+i, 10, "leader-cut")
 			add(fmt.Sprint("holder-cut-", i), *firstSeed+i, 10, "holder-cut")
 			add(fmt.Sprint("holder-crashed-", i), *firstSeed+i, 40, "holder-crashed")
 		}
-		p := add("crowd", *firstSeed, 1, "crowd")
-		p.Crowd, p.TTL = 2000, 15*time.Second
 	}
 	for i := range uint64(seeds) {
 		names := dealt(*firstSeed + i)
@@ -188,6 +197,9 @@ func (p plan) isTight() bool {
 
 // weight is how many of the parallel job slots a history takes.
 func (p plan) weight() int {
+	if p.RunsAlone {
+		return max(*jobs, 1)
+	}
 	if p.isTight() {
 		return max(*jobs/2, 1)
 	}
@@ -285,6 +297,8 @@ func command() bool {
 	case len(args) == 4 && args[0] == "go-holder":
 		goHolder(args[1], args[2], args[3])
 		return true
+	case len(args) == 6 && args[0] == "crowd":
+		crowdClients(args[1], args[2], args[3], args[4:])
 	case len(args) == 3 && args[0] == "long-job":
 		longJob(args[1], args[2])
 	case len(args) == 2 && args[0] == "history" && os.Getpid() == 1:
@@ -302,7 +316,7 @@ func command() bool {
 		return v.passed()
 	}
 	seeds, err := strconv.Atoi(cmp.Or(flag.Arg(0), "15"))
-	if err != nil || seeds < 0 || seeds == 0 && !*full && *mutate == "" || *repeat < 1 || flag.NArg() > 1 {
+	if err != nil || seeds < 0 || seeds == 0 && !*proofs && !*full && *mutate == "" || *repeat < 1 || flag.NArg() > 1 {
 		flag.Usage()
 		os.Exit(64)
 	}

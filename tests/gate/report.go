@@ -31,7 +31,7 @@ var (
 	outlived = figure{"holder cut off: seconds from the next grant to the job's death", 100, 0}
 	moved    = figure{"arbiter silent: seconds by which the renewal is late", 100, steadyTTL.Seconds() / 3}
 	settled  = figure{"crowd restarted: seconds beyond the TTL until all hold again", 100, math.Inf(1)}
-	refused  = figure{"crowd restarted: renewals refused", 100, 0}
+	refused  = figure{"crowd restarted: renewals refused and leases lost", 100, 0}
 )
 
 // measure records one value of the figure f, in millionths of the figure's unit. So a time
