@@ -487,6 +487,21 @@ static bool is_still_allowed(struct hf_op *op)
     return true;
 }
 
+/*
+ * Return whether the hold that the store has just reported is from an epoch
+ * that is over. The answer may have been delayed past an advance, and the token
+ * would then have the new epoch. Or the hold was read from restored data, whose
+ * seal this core has not seen yet.
+ */
+static bool is_epoch_over(const struct hf_op *op)
+{
+    const struct hf_core *core = op->core;
+
+    return hf_policy_has_outlived_epoch(core, op->u.acquire.session.id) ||
+           (!core->options.traits.keeps_epoch &&
+            core->seal.epoch < op->txn.send.store.identity.epoch_min);
+}
+
 void hf_acquire_granted(struct hf_op *op, uint64_t revision)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -496,6 +511,10 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
         hf_trace(op, "granted, and left to its session: the client has gone, "
                      "but may have asked again elsewhere");
         hf_op_end(op);
+        return;
+    }
+    if (request && is_epoch_over(op)) {
+        hf_acquire_lost(op);
         return;
     }
     hf_trace(op, "%s at revision %llu: %s",
@@ -695,8 +714,7 @@ static void handle_adoption(struct hf_op *op)
 
     if (store->outcome == HF_OUTCOME_FAILED) {
         hf_op_fail_with(op, &store->error);
-    } else if (store->outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held &&
-               !hf_policy_has_outlived_epoch(op->core, acquire->adopted.id)) {
+    } else if (store->outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held) {
         acquire->session = acquire->adopted;
         hf_acquire_granted(op, acquire->adopted_revision);
     } else if (++acquire->retries > RETRIES_MAX || !op->request) {
