@@ -224,6 +224,23 @@ static void release_without_handoff(struct hf_op *op, bool even_if_awaited)
     hf_op_send(op, &op->txn.send);
 }
 
+/*
+ * Encode the holds of the next holders. This cannot be done when they are
+ * chosen, because the cached epoch may be unknown or outdated then. Returns
+ * false if there is no memory.
+ */
+static bool encode_next_holders(struct hf_op *op)
+{
+    for (size_t i = 0; i < op->u.release.next_count; i++) {
+        struct hf_next_holder *next_holder = &op->u.release.next_holders[i];
+
+        next_holder->who.epoch = op->core->seal.epoch;
+        if (hf_record_encode_holder(&next_holder->who, &next_holder->value))
+            return false;
+    }
+    return true;
+}
+
 static void put_next_holders(struct hf_op *op)
 {
     const struct hf_release *release = &op->u.release;
@@ -247,7 +264,7 @@ static void hand_off(struct hf_op *op)
     bool overwritten =
         strcmp(release->next_holders[0].hold, op->paths.hold) == 0;
 
-    if (hf_is_frozen(op)) {
+    if (hf_is_frozen(op) || !encode_next_holders(op)) {
         release_without_handoff(op, true);
         return;
     }
@@ -295,6 +312,10 @@ static void remember_written_job(struct hf_op *op, const struct hf_value *value,
  */
 static void pass_on_shared(struct hf_op *op)
 {
+    if (!encode_next_holders(op)) {
+        released(op);
+        return;
+    }
     if (op->job.value.text)
         remember_written_job(op, &op->job.value, op->txn.send.store.revision);
     op->u.release.ends_run = false;

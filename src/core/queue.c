@@ -95,7 +95,6 @@ static void prepare_next_holder(struct hf_op *op,
     } else {
         memcpy(next_holder->hold, op->paths.hold, strlen(op->paths.hold) + 1);
     }
-    who->epoch = op->core->seal.epoch;
     hf_since_now(op->core, who);
     next_holder->who = *who;
 }
@@ -148,8 +147,6 @@ void hf_queue_next_holders(struct hf_op *op,
         if (release->next_count > 0 && !shared)
             return;
         prepare_next_holder(op, next_holder, row, &who);
-        if (hf_record_encode_holder(&who, &next_holder->value))
-            return;
         release->next_count++;
         if (!shared)
             return;

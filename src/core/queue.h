@@ -22,11 +22,12 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
                     enum hf_mode mode, const struct hf_action_result *rows);
 
 /*
- * Set release->next_holders to the waiters that get the key next, with their
- * encoded holds. These are the head of the queue and, if that waiter is shared,
- * the shared waiters directly behind it, up to HF_HANDOFF_MAX. There are none
- * if memory runs out, or if the job's record does not plainly allow the run of
- * the first waiter; the waiters then find the free key when they poll.
+ * Set release->next_holders to the waiters that get the key next. Their holds
+ * are not encoded yet. The waiters are the head of the queue and, if that
+ * waiter is shared, the shared waiters directly behind it, up to
+ * HF_HANDOFF_MAX. There are none if memory runs out, or if the job's record
+ * does not plainly allow the run of the first waiter; the waiters then find the
+ * free key when they poll.
  */
 void hf_queue_next_holders(struct hf_op *op,
                            const struct hf_action_result *rows);
