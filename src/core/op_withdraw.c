@@ -117,6 +117,8 @@ static void release_stray_hold(struct hf_op *op)
     found = *hold;
     (void)hf_job_remember(op, hf_txn_record(&op->txn, 1));
     hf_txn_begin(&op->txn);
+    /* After a restore, another hold may have the revision that we have read. */
+    op->txn.send.store.expect = op->txn.send.store.identity;
     op->txn.branch.disturbs = found.lease;
     hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
