@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <libgen.h>
 #include <signal.h>
-#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -185,9 +184,6 @@ int main(int argc, char **argv)
     /* If SIGCHLD was inherited as ignored, waitpid could not report the exit
      * status of our children. */
     (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
-    /* Switch off SQLite's memory statistics, which take a mutex for each
-     * allocation. This must happen before the trail's threads start. */
-    (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     if (hf_opts_parse(&arbiter_tool, argc, argv, &options, &opts, &error))
         return fail(&error);
     if (opts.action != HF_OPTS_RUN)
