@@ -94,6 +94,17 @@ const Hf__KeyValue *etcd_data_next_put(const struct etcd_data *data,
  */
 const Hf__KeyValue *etcd_data_get(const struct etcd_data *data, const char *key,
                                   int64_t revision);
+/*
+ * Return whether a key that begins with `prefix` has existed at any revision
+ * from `from` to `to`.
+ */
+bool etcd_data_has_had(const struct etcd_data *data, const char *prefix,
+                       int64_t from, int64_t to);
+/* Return whether `lease` had a key at `revision` that was put before that. */
+bool etcd_data_has_older_key(const struct etcd_data *data, int64_t lease,
+                             int64_t revision);
+/* Put an empty key, or delete a key, in a new revision, as etcdctl would. */
+void etcd_data_change(struct etcd_data *data, const char *key, bool is_delete);
 /* Set the time of the requests that follow, in milliseconds from any origin. */
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms);
 /*

@@ -182,6 +182,51 @@ const Hf__KeyValue *etcd_data_get(const struct etcd_data *data, const char *key,
     return history_at(data, index, revision);
 }
 
+bool etcd_data_has_had(const struct etcd_data *data, const char *prefix,
+                       int64_t from, int64_t to)
+{
+    ProtobufCBinaryData first = {strlen(prefix), (uint8_t *)(uintptr_t)prefix};
+
+    for (size_t i = history_find(data, first); i < data->key_count; i++) {
+        const struct etcd_change *change = data->keys[i];
+
+        if (change->kv.key.len < first.len ||
+            memcmp(change->kv.key.data, prefix, first.len) != 0)
+            break;
+        for (; change; change = change->older) {
+            if (!change->is_delete && change->kv.mod_revision <= to)
+                return true;
+            if (change->kv.mod_revision <= from)
+                break;
+        }
+    }
+    return false;
+}
+
+bool etcd_data_has_older_key(const struct etcd_data *data, int64_t lease,
+                             int64_t revision)
+{
+    for (size_t i = 0; i < data->key_count; i++) {
+        const Hf__KeyValue *kv = history_at(data, i, revision);
+
+        if (kv && kv->lease == lease && kv->mod_revision < revision)
+            return true;
+    }
+    return false;
+}
+
+void etcd_data_change(struct etcd_data *data, const char *key, bool is_delete)
+{
+    const Hf__KeyValue *before = etcd_data_get(data, key, data->revision);
+    Hf__KeyValue kv = HF__KEY_VALUE__INIT;
+
+    kv.key = (ProtobufCBinaryData){strlen(key), (uint8_t *)(uintptr_t)key};
+    kv.mod_revision = ++data->revision;
+    if (!is_delete)
+        kv.create_revision = before ? before->create_revision : kv.mod_revision;
+    history_append(data, is_delete, &kv);
+}
+
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms)
 {
     data->now_ms = now_ms;

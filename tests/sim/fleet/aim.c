@@ -7,6 +7,7 @@
 #include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/records.h"
+#include "tests/sim/fleet/tap.h"
 #include "tests/sim/fleet/task.h"
 
 static const char *const step_names[STEPS] = {
@@ -37,6 +38,18 @@ static struct {
     int64_t until;
     int64_t last_mishap_ends;
 } delays;
+
+/* The state of aim_begin_brief_mishaps. */
+static struct {
+    struct hf_sim_random random;
+    int delayed_percent;
+    int unknown_percent;
+    /*
+     * If the first write of a lease has an unknown outcome, the arbiter stops
+     * all writes in flight. So late writes are common only without such cases.
+     */
+    bool spares_new_leases;
+} brief;
 
 /* ---- recognizing steps ---- */
 
@@ -169,6 +182,53 @@ void aim_delay_steps(struct fault *fault)
     }
 }
 
+void aim_begin_brief_mishaps(struct hf_sim_random *random)
+{
+    static const int percents[] = {2, 10, 25};
+
+    brief.delayed_percent = PICK(random, percents);
+    brief.unknown_percent = PICK(random, percents);
+    brief.spares_new_leases = one_in(random, 2);
+    brief.random.state = hf_sim_random_next(random);
+}
+
+static bool begins_lease(const Hf__TxnRequest *txn)
+{
+    for (size_t i = 0; i < txn->n_success; i++) {
+        const Hf__Op *op = txn->success[i];
+
+        if (op->is_case == HF__OP__IS_TXN && begins_lease(op->txn))
+            return true;
+        if (op->is_case == HF__OP__IS_PUT && op->put->value.len &&
+            has_prefix(op->put->key, RECORD_LEASE))
+            return true;
+    }
+    return false;
+}
+
+static struct mishap draw_brief_mishap(enum step step,
+                                       const struct etcd_request *request)
+{
+    int64_t delay = between(&brief.random, 0, TAP_DELAY_MAX);
+    bool is_rare = step == STEP_EXPIRY || step == STEP_HAND_OVER;
+
+    if ((step == STEP_GRANT || step == STEP_RELEASE) &&
+        !(brief.spares_new_leases &&
+          begins_lease((const void *)request->message)) &&
+        between(&brief.random, 1, 100) <= brief.unknown_percent)
+        return (struct mishap){.is_outcome_unknown = true,
+                               .request_delay =
+                                   between(&brief.random, 0, 3) * delay,
+                               .lingers_until = world.now + 2 * SECOND};
+    if (!is_rare && between(&brief.random, 1, 100) > brief.delayed_percent)
+        return (struct mishap){0};
+    if (one_in(&brief.random, 2))
+        return (struct mishap){.answer_delay = delay};
+    return (struct mishap){.request_delay = delay,
+                           .watch_delay =
+                               one_in(&brief.random, 4) ? 2 * delay : 0};
+}
+
 /* ---- waiting for a step ---- */
 
 static void wake_waiters(const struct machine *sender, enum step step)
@@ -207,6 +267,8 @@ struct mishap aim_at_request(const struct machine *sender,
     if (step == STEPS)
         return (struct mishap){0};
     wake_waiters(sender, step);
+    if (brief.delayed_percent && !taps_are_suspended())
+        return draw_brief_mishap(step, request);
     if (world.now < delays.until &&
         between(&delays.random, 1, 100) <= delays.percent[step])
         return draw_mishap(sender, step);

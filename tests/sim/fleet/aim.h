@@ -28,6 +28,11 @@ struct mishap {
     int64_t answer_delay;
     /* The arbiter gets an error at once, but the request still takes effect. */
     bool is_outcome_unknown;
+    /*
+     * Until this time, such a request is delayed further while it would change
+     * nothing. So it commits when its conditions hold, if they ever do.
+     */
+    int64_t lingers_until;
     /* For this long, the cluster sends no events to its watches. */
     int64_t watch_delay;
 };
@@ -45,5 +50,11 @@ struct server *aim_await_step(enum step step, int64_t until);
 
 /* The fault DELAY_STEPS: while it lasts, some kinds of step have mishaps. */
 void aim_delay_steps(struct fault *fault);
+
+/*
+ * From now on, give some steps mishaps that are as short as the delays of a tap
+ * (tap.h), except while the taps are suspended.
+ */
+void aim_begin_brief_mishaps(struct hf_sim_random *random);
 
 #endif

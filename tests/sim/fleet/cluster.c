@@ -9,6 +9,8 @@
 
 #include "store/etcd/grpc/rpc.h"
 #include "tests/sim/fleet/aim.h"
+#include "tests/sim/fleet/answer.h"
+#include "tests/sim/fleet/contention.h"
 #include "tests/sim/fleet/invariant.h"
 #include "tests/sim/fleet/promise.h"
 
@@ -227,6 +229,10 @@ static void execute(struct call *call)
     if (etcd_data_revision(cluster->data) != revision && !cluster->is_stray) {
         promises_check_commit(cluster->data);
         invariants_check_commit(cluster->data);
+        if (fleet.plan.is_contention) {
+            answers_check_commit(cluster->data);
+            contention_check_commit(cluster->data);
+        }
     }
     if (is_write(call)) {
         cluster->applied_index++;
@@ -279,7 +285,16 @@ static bool decide(struct call *call)
 
     if (cluster->leader && call->term == cluster->term &&
         has_majority(cluster->leader, NEVER)) {
+        int64_t revision = etcd_data_revision(cluster->data);
+
         execute(call);
+        if (world.now < call->mishap.lingers_until &&
+            etcd_data_revision(cluster->data) == revision) {
+            hf_buf_clear(&call->answer);
+            call->stage = CALL_PROPOSED;
+            event_set(&call->event, world.now + RETRY_EVERY);
+            return true;
+        }
         event_set(&call->event,
                   world.now + delay_between(cluster->leader, call->member) +
                       call->mishap.answer_delay);

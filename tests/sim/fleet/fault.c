@@ -13,6 +13,7 @@
 #include "tests/sim/fleet/aim.h"
 #include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/choice.h"
+#include "tests/sim/fleet/contention.h"
 #include "tests/sim/fleet/crowd.h"
 #include "tests/sim/fleet/erratic.h"
 #include "tests/sim/fleet/mistake.h"

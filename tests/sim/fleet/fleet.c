@@ -10,6 +10,7 @@
 
 #include "tests/sim/fleet/auditor.h"
 #include "tests/sim/fleet/checker.h"
+#include "tests/sim/fleet/contention.h"
 #include "tests/sim/fleet/fault.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/verdict.h"
@@ -22,6 +23,7 @@
  */
 #define COOL_DOWN (75 * SECOND)
 #define SET_UP_LIMIT (60 * SECOND)
+#define CONTENTION_LIMIT (1000 * SECOND)
 
 struct fleet fleet;
 
@@ -96,6 +98,26 @@ static void tear_down(void)
     network_end();
 }
 
+static void run_lines(void)
+{
+    checker_begin();
+    workload_begin();
+    auditor_begin();
+    faults_begin();
+    world_run_until(world.now + fleet.plan.duration + COOL_DOWN);
+}
+
+static void run_contention(void)
+{
+    faults_begin();
+    while (!contention_is_over()) {
+        if (world.now > CONTENTION_LIMIT)
+            verdict_fail("stuck",
+                         "the fleet has not recovered from an intervention");
+        world_run_until(world.now + 100 * MS);
+    }
+}
+
 void fleet_run(uint64_t parts, const char *folder)
 {
     plan_draw(&fleet.plan, parts);
@@ -110,11 +132,10 @@ void fleet_run(uint64_t parts, const char *folder)
             verdict_fail("set-up", "the fleet was not ready in a minute");
         world_run_until(world.now + 100 * MS);
     }
-    checker_begin();
-    workload_begin();
-    auditor_begin();
-    faults_begin();
-    world_run_until(world.now + fleet.plan.duration + COOL_DOWN);
+    if (fleet.plan.is_contention)
+        run_contention();
+    else
+        run_lines();
     verdict->simulated = world.now;
     tear_down();
 }

@@ -16,51 +16,15 @@ enum { PATH_SIZE = HF_KEY_SIZE + 128, GRANT_DIGITS = 2 * HF_GRANT_ID_SIZE };
 
 /* ---- reading records ---- */
 
-/*
- * Return where the value of a member begins in the JSON of `record`, or NULL.
- * A search is enough for the few members that are needed here, and is much
- * faster than parsing.
- */
-static const char *find_member(const Hf__KeyValue *record, const char *name)
-{
-    char label[32];
-    size_t length = (size_t)snprintf(label, sizeof(label), "\"%s\":", name);
-    const char *found =
-        memmem(record->value.data, record->value.len, label, length);
-
-    return found ? found + length : NULL;
-}
-
-static const char *member(const Hf__KeyValue *record, const char *name)
-{
-    const char *value = find_member(record, name);
-
-    hf_assert(value);
-    return value;
-}
-
-static long number_in(const Hf__KeyValue *record, const char *name)
-{
-    return strtol(member(record, name), NULL, 10);
-}
-
-static bool is_sealed(const Hf__KeyValue *epoch)
-{
-    const char *value = find_member(epoch, "sealed");
-
-    return value && strncmp(value, "true", strlen("true")) == 0;
-}
-
 static bool is_shared(const Hf__KeyValue *holder)
 {
-    return strncmp(member(holder, "mode"), "\"shared\"",
-                   strlen("\"shared\"")) == 0;
+    return record_has_text(holder, "mode", "shared");
 }
 
 /* The result has GRANT_DIGITS characters, and is not terminated. */
 static const char *grant_id_in(const Hf__KeyValue *holder)
 {
-    return member(holder, "grant") + strlen("\"");
+    return record_text(holder, "grant");
 }
 
 /* Copy what follows `prefix` in the record's path, up to a "//". */
@@ -93,17 +57,14 @@ struct grant {
 /* An advance waits only for the promises that were made before its seal. */
 static void check_seal(const struct etcd_data *data, const struct grant *grant)
 {
-    const Hf__KeyValue *epoch = before_commit(data, RECORD_EPOCH);
-    const Hf__KeyValue *store = before_commit(data, RECORD_STORE);
+    long epoch = records_open_epoch(data, etcd_data_revision(data) - 1);
 
-    if (!epoch || !store || is_sealed(epoch) ||
-        number_in(epoch, "epoch") < number_in(store, "epoch_min"))
+    if (!epoch)
         verdict_fail("sealed", "%s is granted while the store is sealed",
                      grant->key);
-    if (number_in(grant->hold, "epoch") != number_in(epoch, "epoch"))
+    if (record_number(grant->hold, "epoch") != epoch)
         verdict_fail("sealed", "%s is granted for epoch %ld in epoch %ld",
-                     grant->key, number_in(grant->hold, "epoch"),
-                     number_in(epoch, "epoch"));
+                     grant->key, record_number(grant->hold, "epoch"), epoch);
 }
 
 static void check_conflict(const struct etcd_data *data,
@@ -172,7 +133,7 @@ static void check_grant(const struct etcd_data *data, const Hf__KeyValue *hold,
 
 static void session_in(const Hf__KeyValue *holder, char to[HF_KEY_SIZE])
 {
-    const char *id = member(holder, "session") + strlen("\"");
+    const char *id = record_text(holder, "session");
     const char *end = rawmemchr(id, '"');
 
     snprintf(to, HF_KEY_SIZE, "%.*s", (int)(end - id), id);
@@ -239,13 +200,19 @@ static void check_epoch(const struct etcd_data *data, const Hf__KeyValue *after)
 
     if (!before)
         return;
-    from = number_in(before, "epoch");
-    to = number_in(after, "epoch");
-    ends_seal = is_sealed(before) && !is_sealed(after);
+    from = record_number(before, "epoch");
+    to = record_number(after, "epoch");
+    ends_seal = record_is_sealed(before) && !record_is_sealed(after);
     if (ends_seal ? to <= from : to != from)
         verdict_fail("epoch",
                      "the epoch goes from %ld to %ld, and %s seal ends", from,
                      to, ends_seal ? "a" : "no");
+    if (ends_seal &&
+        record_number(etcd_data_get(data, RECORD_STORE, after->mod_revision),
+                      "epoch_min") < to)
+        verdict_fail(
+            "epoch",
+            "epoch %ld begins, but the store record allows earlier ones", to);
 }
 
 /* Return a record as the core sees it. The result points into `stored`. */

@@ -21,7 +21,7 @@
  * leftover: a request stays in the queue although its hold is adopted.
  *
  * epoch: the epoch falls, or rises without a seal, or a seal ends without a new
- * epoch.
+ * epoch, or the store record does not rule out the earlier epochs.
  *
  * stray: a job without a record becomes expected in a cluster that does not
  * have its key, or is giving it up in a move.

@@ -101,9 +101,9 @@ static struct hf_request request_to(const struct cluster *cluster,
 
 /* ---- epochs -------------------------------------------------------------- */
 
-static bool show_epoch(const struct server *server,
-                       const struct cluster *cluster,
-                       struct hf_epoch_info *epoch)
+bool operator_show_epoch(const struct server *server,
+                         const struct cluster *cluster,
+                         struct hf_epoch_info *epoch)
 {
     struct hf_request request = request_to(cluster, HF_REQUEST_EPOCH_SHOW);
     bool is_done = call_as_root(server, &request);
@@ -140,6 +140,18 @@ static bool advance_epoch(const struct server *server,
     return is_done;
 }
 
+bool operator_try_advance(const struct server *server,
+                          const struct cluster *cluster, bool is_now)
+{
+    struct hf_epoch_info epoch;
+
+    return operator_show_epoch(server, cluster, &epoch) &&
+           advance_epoch(server, cluster,
+                         (struct hf_advance_in){.revision = epoch.revision,
+                                                .above = highest_epoch,
+                                                .now = is_now});
+}
+
 static void advance_until_done(struct hf_sim_random *random,
                                const struct cluster *cluster, bool is_now)
 {
@@ -147,7 +159,7 @@ static void advance_until_done(struct hf_sim_random *random,
         const struct server *server = fleet_any_server(random);
         struct hf_epoch_info epoch;
 
-        if (show_epoch(server, cluster, &epoch)) {
+        if (operator_show_epoch(server, cluster, &epoch)) {
             const struct hf_advance_in advance = {.revision = epoch.revision,
                                                   .above = highest_epoch,
                                                   .now = is_now};
@@ -262,7 +274,7 @@ static bool read_cluster(const struct server *server,
                          struct cluster_view *view)
 {
     struct hf_request request = request_to(cluster, HF_REQUEST_MAP_SHOW);
-    bool is_done = show_epoch(server, cluster, &view->epoch) &&
+    bool is_done = operator_show_epoch(server, cluster, &view->epoch) &&
                    call_as_root(server, &request) &&
                    request.out.maps.items->revision == view->epoch.revision;
 

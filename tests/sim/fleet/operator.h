@@ -11,7 +11,8 @@
 #ifndef TESTS_SIM_FLEET_OPERATOR_H
 #define TESTS_SIM_FLEET_OPERATOR_H
 
-#include "tests/sim/fleet/plan.h"
+#include "api/request.h"
+#include "tests/sim/fleet/fleet.h"
 
 /*
  * Start a task that gives each cluster its first epoch. If there are two
@@ -20,6 +21,14 @@
 void operator_set_up(void);
 /* Return whether the task of operator_set_up has finished. */
 bool operator_has_set_up(void);
+
+/* Ask one arbiter for the epoch, once. Returns false on failure. */
+bool operator_show_epoch(const struct server *server,
+                         const struct cluster *cluster,
+                         struct hf_epoch_info *epoch);
+/* Try once to advance the epoch, with or without --now. True if it is done. */
+bool operator_try_advance(const struct server *server,
+                          const struct cluster *cluster, bool is_now);
 
 /*
  * Change the key template or a quota of one lock class, and tell the arbiters

@@ -194,6 +194,28 @@ static size_t draw_kinds(struct hf_sim_random *random,
     return add_races(to, count);
 }
 
+static bool is_contention(void)
+{
+    struct hf_sim_random random = world_random("contention", 0);
+
+    for (size_t i = 0; i < pinned_fault_count; i++) {
+        if (pinned_faults[i] == FAULT_CONTENTION)
+            return true;
+    }
+    return !pinned_fault_count && one_in(&random, 4);
+}
+
+static void make_contention(struct plan *plan)
+{
+    plan->is_contention = true;
+    plan->server_count = plan->server_count > 3 ? 3 : 2;
+    plan->cluster_count = 1;
+    plan->compact_every = 0;
+    plan->has_low_limits = false;
+    plan->faults[0] = draw_fault(plan, LINES_MAX, FAULT_CONTENTION, 0);
+    plan->fault_count = 1;
+}
+
 void plan_draw(struct plan *plan, uint64_t parts)
 {
     struct hf_sim_random random = world_random("swarm", 0);
@@ -204,6 +226,10 @@ void plan_draw(struct plan *plan, uint64_t parts)
 
     *plan = (struct plan){0};
     draw_fleet(plan);
+    if (is_contention()) {
+        make_contention(plan);
+        return;
+    }
     for (size_t part = 0; part < line_count; part++) {
         if (parts >> part & 1)
             plan->lines[plan->line_count++] = draw_line(plan, part);

@@ -92,6 +92,7 @@ struct line_plan {
 };
 
 struct plan {
+    bool is_contention; /* The only part is CONTENTION (contention.h). */
     size_t server_count;
     size_t cluster_count;
     size_t member_count;

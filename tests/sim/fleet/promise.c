@@ -148,6 +148,14 @@ void promises_check_commit(const struct etcd_data *data)
     }
 }
 
+void promises_check_none_left(void)
+{
+    for (size_t i = 0; i < promise_count; i++) {
+        if (is_binding(&promises[i]))
+            fail("advanced", &promises[i], "the next epoch has begun");
+    }
+}
+
 void promises_note_restore(void)
 {
     restored_at = world.now;

@@ -50,6 +50,8 @@ void promise_released(const char *key, uint64_t token, int64_t sent_at);
 
 /* Check all promises. Call this when `data` has got a new revision. */
 void promises_check_commit(const struct etcd_data *data);
+/* Check that no promise is in force, as after an advance that has waited. */
+void promises_check_none_left(void);
 /* Report that an operator has just replaced the data of a cluster. */
 void promises_note_restore(void);
 /*

@@ -15,6 +15,7 @@
 #include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/dialer.h"
 #include "tests/sim/fleet/fleet.h"
+#include "tests/sim/fleet/tap.h"
 #include "tests/sim/fleet/task.h"
 
 /* The same time limits as in the real daemon. */
@@ -254,9 +255,15 @@ static enum hf_err add_shard(struct server *server, size_t index,
         snprintf(setup.config.name, sizeof(setup.config.name), "%s",
                  cluster->name);
     trail_path(server, index, "", path);
-    setup.store = hf_batch_wrap(*etcd);
+    /* Group commit lets writes overlap only under load or after a delay. */
+    if (fleet.plan.is_contention && one_in(&server->machine->random, 2))
+        setup.store = *etcd;
+    else
+        setup.store = hf_batch_wrap(*etcd);
     setup.session_key_at = hf_etcd_secret(*etcd);
     wait_for_store(server, setup.store);
+    if (fleet.plan.is_contention)
+        setup.store = tap_wrap(setup.store, server->machine);
     return arbiter_node_add_shard(server->node, &setup, error);
 }
 
