@@ -62,9 +62,9 @@ load restore
     exits 64 'has no member "m7"' restore m7
     exits 64 'named twice' restore m0 m0
     exits 75 'a former member answers' restore m0
-    serve
     all stop
-    restore m0
+    etcd_urls=$(option 0 listen-client-urls) serve
+    exits 0 'list only the restored ones' restore m0
     job
 }
 

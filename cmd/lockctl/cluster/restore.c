@@ -540,6 +540,11 @@ static enum hf_err start_cluster(struct command *command,
     if (err)
         return err;
     lockctl_note("waiting for the arbiter; start it if it is stopped");
+    if (!config->server &&
+        2 * config->member_count <= command->former.member_count)
+        lockctl_note(
+            "the arbiters ignore a minority of their members: list only the "
+            "restored ones in their setting store, and restart them");
     began = sys->steady(sys);
     do
         err = restore_check_arbiter(restore, &command->epoch, error);
