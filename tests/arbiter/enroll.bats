@@ -206,7 +206,7 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     first=$port
     # The job gets its lock from a second arbiter, which has the same CA but its own
     # database. The first arbiter does not know the job's session. So if lockrun reports
-    # that the lock is lost, a renewal must have reached the first arbiter.
+    # that refusal, a renewal must have reached the first arbiter.
     https_start other.db
     HOLDFAST_CONFIG=$D/web1.yaml lockrun --ttl=15s --grace=1s \
         --store="https://localhost:$port,https://localhost:$first" -- \
@@ -215,7 +215,8 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     within 20 test -e up
     kill -STOP "$arbiter_pid"
     within 30 grep -q 'sent SIG' err
-    grep 'is lost: its lease expired, or somebody released it' err
+    cat err
+    grep "localhost:$first: its store has not issued our session" err
 }
 
 @test "a space in a certificate's name does not give its owner a second identity" {

@@ -155,7 +155,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     gets 403 stolen /v1/locks/e/n/stolen -d '{}'
 }
 
-logged() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --print-value-only; }
+stored_revocations() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --print-value-only; }
 
 @test "L46: with 100,000 revocations, one more reaches all arbiters, and a policy can be applied" {
     seq -f '{"identity":"cert:host%.0f","by":"unix:0","at_ms":1}' 100000 >one.state/revocations.jsonl
@@ -179,10 +179,10 @@ logged() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --print-value-onl
     for name in web1 web2 web2 web2 web2 web3; do
         answers 200 POST /v1/revocations "{\"identity\":\"cert:$name\"}"
     done
-    [ "$(logged | grep -c cert:)" = 3 ]
+    [ "$(stored_revocations | grep -c cert:)" = 3 ]
     ctl del --prefix /holdfast/kv/holdfast/revocations/
     ctl del --prefix /holdfast/kv/holdfast/policy/
-    within 30 eval '(($(logged | grep -c cert:) == 3))'
+    within 30 eval '(($(stored_revocations | grep -c cert:) == 3))'
 }
 
 @test "revocations pass to and from the document in which release 0.9.0 keeps them" {
@@ -195,6 +195,6 @@ logged() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --print-value-onl
     ctl put $path/head '{"version":1,"by":"unix:0","at_ms":1,"what":""}'
     within 30 gets 403 stolen /v1/locks
     revoke web2
-    logged | grep cert:web1
+    stored_revocations | grep cert:web1
     stored part | grep 'cert:web1.*cert:web2'
 }

@@ -21,18 +21,14 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
     on s3 'systemctl stop holdfast-etcd; rm -r /var/lib/holdfast-etcd/member
         systemctl start --no-block holdfast-etcd'
     within 60 on s3 'test -d /var/lib/holdfast-etcd/member'
-    exits 78 'etcdctl member remove' s1 "arbiter bootstrap main s1 s2 s3; $join"
-    guide 'Replace a dead server' 2
+    exits 78 'arbiter remove s3' s1 "arbiter bootstrap main s1 s2 s3; $join"
     guide 'Replace a dead server'
     becomes_healthy
 }
 
-@test "a member that was removed does not claim to have joined with its old data" {
-    on s1 'set -a; . /etc/holdfast/etcd/etcd.env
-        etcdctl member remove "$(etcdctl member list | grep ", s3, " | cut -d, -f1)"'
-    exits 78 'no longer a member' s1 'arbiter bootstrap main s1 s2 s3
-        ssh s3 arbiter join /dev/stdin <s3.join'
-    guide 'Replace a dead server' 2
-    on s1 'sleep 10; ssh s3 arbiter join /dev/stdin <s3.join; rm s?.join'
+@test "a member that was removed does not join with its old data" {
+    on s1 'arbiter remove s3'
+    exits 0 'move the data of the former member' s1 'ssh s3 arbiter join /dev/stdin <s3.join'
+    on s3 'test -d /var/lib/holdfast-etcd/removed-*/wal'
     becomes_healthy
 }
