@@ -29,6 +29,6 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
 @test "a member that was removed does not join with its old data" {
     on s1 'arbiter remove s3'
     exits 0 'move the data of the former member' s1 'ssh s3 arbiter join /dev/stdin <s3.join'
-    on s3 'test -d /var/lib/holdfast-etcd/removed-*/wal'
+    on s3 'ls -d /var/lib/holdfast-etcd/removed-*/wal'
     becomes_healthy
 }
