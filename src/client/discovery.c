@@ -104,25 +104,19 @@ static void read_if_newer(int folder, const char *path, const char *store,
     hf_buf_clear(&text);
 }
 
-void hf_discovery_load(struct hf_sys *sys, const struct hf_config *config,
-                       const char *store, struct hf_buf *to)
+void hf_discovery_load(struct hf_sys *sys, const char *store, struct hf_buf *to)
 {
     struct saved newest = {.list = NULL};
     char path[PATH_MAX];
+    int folder = hf_rules_open_folder(sys, false);
 
-    if (hf_discovery_is_on(config, store)) {
-        int folder = hf_rules_open_folder(sys, false);
-
-        read_if_newer(AT_FDCWD, host_file(path), store, &newest);
-        if (folder >= 0) {
-            read_if_newer(folder, user_file(store, path), store, &newest);
-            (void)sys->close(sys, folder);
-        }
+    read_if_newer(AT_FDCWD, host_file(path), store, &newest);
+    if (folder >= 0) {
+        read_if_newer(folder, user_file(store, path), store, &newest);
+        (void)sys->close(sys, folder);
     }
     if (newest.list && *newest.list)
         hf_store_of_addresses(newest.list, to);
-    else
-        (void)hf_buf_add_str(to, store);
     free(newest.list);
 }
 

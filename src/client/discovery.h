@@ -19,9 +19,10 @@ bool hf_discovery_is_on(const struct hf_config *config, const char *store);
 /* Is this a list "NAME:PORT,..." of 1 to HF_ADDRESSES_MAX addresses? */
 bool hf_discovery_is_list(const char *list);
 /* Append the addresses with which a client for `store` begins, in the form of
- * `store`. They are those that were saved last, or else `store` itself. */
-void hf_discovery_load(struct hf_sys *sys, const struct hf_config *config,
-                       const char *store, struct hf_buf *to);
+ * `store`. They are those that were saved last. If none were saved, nothing is
+ * appended. */
+void hf_discovery_load(struct hf_sys *sys, const char *store,
+                       struct hf_buf *to);
 /* Save `list`, or "" to go back to `store`. It is saved for the whole host if
  * the user may do that, and otherwise for this user. Does not wait for the
  * disk. Returns 0 or an errno. */

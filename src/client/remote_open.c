@@ -64,7 +64,7 @@ static enum hf_err connect_https(struct hf_sys *sys,
     if (!err)
         err = hf_config_read_credentials(hf_config_file(), &config, error);
     if (follows)
-        hf_discovery_load(sys, &config, options->store, &saved);
+        hf_discovery_load(sys, options->store, &saved);
     if (!err)
         err = hf_https_client_new(options->store,
                                   saved.size ? saved.data : options->store,
