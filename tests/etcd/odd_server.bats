@@ -89,6 +89,44 @@ job_ends_well() {
     lacks a.log sealing
 }
 
+@test "lost servers that return after a restore onto the survivor are no second cluster" {
+    local member survivor
+    etcd_cluster c 3 --unsafe-no-fsync
+    survivor=${etcd_urls%%,*}
+    link_url_of=([a]=$survivor [b]=${etcd_urls#*,},$survivor)
+    port_of=([a]=$(free_port) [b]=$(free_port))
+    serve a
+    serve b
+    within 60 at a first_epoch
+    within 60 at b lockrun --key=t/n/before -- true
+    "$etcdctl" --command-timeout=60s --endpoints="$survivor" snapshot save snapshot
+    stop b
+    for member in 0 1 2; do etcd_kill c $member; done
+    rm -r c/m0
+    "$etcdutl" snapshot restore snapshot --data-dir=c/m0
+    etcd_member c 0
+    within 60 grep sealing a.log
+    within 60 at a lockctl epoch advance --now --yes --why=restored
+    enroll web1 a
+    holds web1 --key=t/n/service --ttl=10m
+    job=$!
+
+    for member in 1 2; do etcd_member c $member; done
+    serve b
+    within 60 exits 75 'held by' at b lockrun --key=t/n/service -- true
+    job_ends_well
+
+    # The old members are most of b's addresses, and now the only ones that answer.
+    stop b
+    etcd_kill c 0
+    serve b
+    within 60 grep 'a restore has replaced its cluster' b.log
+    at b answers 503 GET /readyz
+    etcd_member c 0
+    within 60 at b lockrun --key=t/n/after -- true
+    lacks b.log sealing
+}
+
 @test "L42: an apply on a server that lacks a class in use is refused" {
     echo '{}' >classes/pay.yaml
     begin --class=pay

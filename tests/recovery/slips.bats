@@ -77,3 +77,20 @@ is_forgotten() { on "$1" "! grep -w $2 /var/lib/holdfast-arbiter/servers"; }
     on s1 "$join"
     on web1 "lockrun -w 60 --store=https://${ip[s3]}:7420 --key=jobs/renamed -- true"
 }
+
+@test "lost servers that return with their disks serve the restored store, and can be added" {
+    local services='holdfast-etcd holdfast-arbiter'
+    on s1 'systemctl start holdfast-snapshot'
+    for name in s2 s3 s4; do on $name "systemctl stop $services"; done
+    on s1 'systemctl stop holdfast-etcd; lockctl cluster restore --yes --now s1'
+    on s1 'systemd-run -d -u kept lockrun -w 60 --key=jobs/kept -- sh -c "touch kept; sleep 1000"'
+    within 60 on s1 'test -e kept'
+    for name in s2 s3 s4; do on $name "systemctl start --no-block $services"; done
+    for name in s2 s4; do
+        within 60 exits 75 'held by' web1 "lockrun --store=https://$name:7420 --key=jobs/kept -- true"
+    done
+    for name in s2 s4; do on s1 "arbiter add $name | ssh $name arbiter join /dev/stdin"; done
+    within 60 on s2 '(lockctl doctor || :) | grep "^ok.*3 of 3"'
+    on s1 'systemctl is-active kept'
+    exits 75 'held by' web1 'lockrun --key=jobs/kept -- true'
+}

@@ -103,8 +103,10 @@ bool etcd_data_has_had(const struct etcd_data *data, const char *prefix,
 /* Return whether `lease` had a key at `revision` that was put before that. */
 bool etcd_data_has_older_key(const struct etcd_data *data, int64_t lease,
                              int64_t revision);
-/* Put an empty key, or delete a key, in a new revision, as etcdctl would. */
-void etcd_data_change(struct etcd_data *data, const char *key, bool is_delete);
+/* Put a key, or delete it if `value` is NULL, in a new revision, as etcdctl
+ * would. */
+void etcd_data_change(struct etcd_data *data, const char *key,
+                      const char *value);
 /* Set the time of the requests that follow, in milliseconds from any origin. */
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms);
 /*

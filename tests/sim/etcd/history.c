@@ -215,16 +215,20 @@ bool etcd_data_has_older_key(const struct etcd_data *data, int64_t lease,
     return false;
 }
 
-void etcd_data_change(struct etcd_data *data, const char *key, bool is_delete)
+void etcd_data_change(struct etcd_data *data, const char *key,
+                      const char *value)
 {
     const Hf__KeyValue *before = etcd_data_get(data, key, data->revision);
     Hf__KeyValue kv = HF__KEY_VALUE__INIT;
 
     kv.key = (ProtobufCBinaryData){strlen(key), (uint8_t *)(uintptr_t)key};
     kv.mod_revision = ++data->revision;
-    if (!is_delete)
+    if (value) {
+        kv.value =
+            (ProtobufCBinaryData){strlen(value), (uint8_t *)(uintptr_t)value};
         kv.create_revision = before ? before->create_revision : kv.mod_revision;
-    history_append(data, is_delete, &kv);
+    }
+    history_append(data, !value, &kv);
 }
 
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms)

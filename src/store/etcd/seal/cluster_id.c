@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "store/etcd/seal/last_seen.h"
 #include "store/etcd/state.h"
 
 /* Record that `address` has shown the id `cluster`. Returns how many addresses
@@ -28,6 +29,15 @@ static size_t add_id(struct hf_etcd_other_ids *ids, const char *address,
     return agreeing;
 }
 
+static enum hf_err refuse_member(struct hf_etcd *etcd, const char *why,
+                                 struct hf_error *error)
+{
+    etcd->is_ready = false;
+    hf_grpc_avoid(etcd->grpc, etcd->round.cluster_id, etcd->round.member_id);
+    return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                        "%s see \"another cluster id\" in arbiter(8)", why);
+}
+
 enum hf_err hf_etcd_check_cluster_id(struct hf_etcd *etcd, uint64_t expected,
                                      size_t members, struct hf_error *error)
 {
@@ -36,14 +46,23 @@ enum hf_err hf_etcd_check_cluster_id(struct hf_etcd *etcd, uint64_t expected,
      * addresses of former members. */
     size_t voters = MIN(hf_grpc_authority_count(etcd->grpc), members);
 
+    if (round->cluster_id == etcd->last_seen.memory.superseded_cluster)
+        return refuse_member(etcd, "a restore has replaced its cluster;",
+                             error);
     if (round->cluster_id == expected ||
         2 * add_id(&round->other_ids, hf_grpc_member(etcd->grpc),
                    round->cluster_id) >
             voters)
         return HF_ERR_OK;
-    etcd->is_ready = false;
-    hf_grpc_avoid(etcd->grpc, round->cluster_id, round->member_id);
-    return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                        "it belongs to another cluster; if that has replaced "
-                        "ours, see \"another cluster id\" in arbiter(8)");
+    return refuse_member(
+        etcd, "it belongs to another cluster; if that has replaced ours,",
+        error);
+}
+
+void hf_etcd_switch_cluster(struct hf_etcd *etcd, uint64_t successor)
+{
+    etcd->last_seen.memory.superseded_cluster = etcd->cluster;
+    etcd->last_seen.memory.cluster = successor;
+    hf_etcd_last_seen_save(etcd);
+    hf_etcd_require_round(etcd);
 }

@@ -27,10 +27,16 @@ struct hf_etcd_other_ids {
  * Check the cluster id of the connected member, which is in etcd->round. The
  * store was last in the cluster `expected`, which had `members` members.
  * Returns OK if the id is the expected one, or if a majority of the addresses
- * has shown it. Otherwise the error is UNAVAILABLE, and the caller must leave
- * the member without drawing any conclusion from its answers.
+ * has shown it and it is not superseded. Otherwise the error is UNAVAILABLE,
+ * and the caller must leave the member without drawing any conclusion from its
+ * answers.
  */
 enum hf_err hf_etcd_check_cluster_id(struct hf_etcd *etcd, uint64_t expected,
                                      size_t members, struct hf_error *error);
+/*
+ * Leave the connected cluster for good, and use the cluster `successor` from
+ * now on. See hf_etcd_is_successor.
+ */
+void hf_etcd_switch_cluster(struct hf_etcd *etcd, uint64_t successor);
 
 #endif

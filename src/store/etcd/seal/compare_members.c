@@ -230,9 +230,21 @@ static void compare_page(struct hf_etcd *etcd, struct member *member,
 }
 
 static void handle_other_cluster(struct hf_etcd *etcd, struct member *member,
-                                 const Hf__Header *header)
+                                 const Hf__TxnResponse *answer)
 {
+    const Hf__RangeResponse *record = hf_etcd_range_at(answer, 0);
+    const Hf__Header *header = answer->header;
+
     member->is_of_other_cluster = true;
+    if (record && record->n_kvs &&
+        hf_etcd_is_successor(etcd, header->cluster_id, record->kvs[0])) {
+        snprintf(etcd->notice, sizeof(etcd->notice),
+                 "the store was restored to %s, so its old cluster at %s is no "
+                 "longer used: stop that etcd, or add its server again",
+                 hf_grpc_member(member->grpc), hf_grpc_member(etcd->grpc));
+        hf_etcd_switch_cluster(etcd, header->cluster_id);
+        return;
+    }
     snprintf(etcd->notice, sizeof(etcd->notice),
              "etcd at %s belongs to another cluster than %s: correct the "
              "addresses of the store",
@@ -271,7 +283,7 @@ static bool handle_answer(struct hf_etcd *etcd, struct member *member,
     if (!answer || !answer->header)
         return false;
     if (answer->header->cluster_id != etcd->cluster)
-        handle_other_cluster(etcd, member, answer->header);
+        handle_other_cluster(etcd, member, answer);
     else if ((uint64_t)answer->header->revision < etcd->comparison->revision)
         hf_etcd_seal(etcd, "agreement: %.47s lacks changes that %.47s has",
                      address, hf_grpc_member(etcd->grpc));

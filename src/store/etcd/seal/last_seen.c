@@ -38,6 +38,7 @@ static const struct hf_field fields[] = {
     HF_FIELD_AS("unused", struct hf_etcd_memory, is_unused, BOOL, OPTIONAL),
     HF_FIELD(struct hf_etcd_memory, cluster, DECIMAL, OPTIONAL),
     HF_FIELD(struct hf_etcd_memory, members, U32, OPTIONAL),
+    HF_FIELD(struct hf_etcd_memory, superseded_cluster, DECIMAL, OPTIONAL),
     HF_FIELD(struct hf_etcd_memory, prefix, TEXT, OPTIONAL),
     FIELD("open_epoch", open_epoch, U32),
     FIELD("revision", revision, DECIMAL),

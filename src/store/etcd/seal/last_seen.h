@@ -46,6 +46,9 @@ struct hf_etcd_memory {
      * members. The id is 0 while the store is unknown or unused. */
     uint64_t cluster;
     uint32_t members;
+    /* The id of a cluster that was still running when the store had been
+     * restored into another one, or 0. That cluster is never used again. */
+    uint64_t superseded_cluster;
     char
         prefix[HF_ETCD_PREFIX_MAX + 1]; /* "" in the file of an older release */
     uint32_t open_epoch; /* the last epoch that was seen without a seal */

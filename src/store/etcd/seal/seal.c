@@ -267,6 +267,23 @@ static enum hf_err check_other_store(const struct hf_etcd *etcd,
         file ? file->path : "");
 }
 
+bool hf_etcd_is_successor(const struct hf_etcd *etcd, uint64_t cluster,
+                          const Hf__KeyValue *kv)
+{
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    struct hf_error ignored;
+    struct record record;
+    bool is_successor;
+
+    if (decode_record(kv, &record, &ignored))
+        return false;
+    is_successor = record.cluster == cluster && !record.seal.failed[0] &&
+                   is_same_store(etcd, &record) &&
+                   record.identity.epoch_min > memory->identity.epoch_min;
+    clear_record(&record);
+    return is_successor;
+}
+
 /* ---- verdicts ------------------------------------------------------------ */
 
 static void remember_seal(struct hf_etcd *etcd, const char *failed,

@@ -40,6 +40,12 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
                                             const Hf__KeyValue *kv,
                                             struct hf_error *error);
 /*
+ * Returns whether `kv`, the store record of the other cluster `cluster`, shows
+ * that an operator has restored our store there and has started a later epoch.
+ */
+bool hf_etcd_is_successor(const struct hf_etcd *etcd, uint64_t cluster,
+                          const Hf__KeyValue *kv);
+/*
  * Seal the store, unless it is sealed already. The formatted text must have the
  * form "CHECK: what was found". The seal is saved in the state file at once,
  * and the next round writes it to etcd.
