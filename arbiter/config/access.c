@@ -47,27 +47,3 @@ const char *arbiter_issuer_setting(const struct arbiter_issuer *issuer,
 
     return is_audience ? "audience" : field->name;
 }
-
-static enum hf_err refuse_omission(const char *setting, const char *empty,
-                                   struct hf_error *error)
-{
-    return hf_error_set(error, HF_ERR_CONFIG,
-                        "the policy has the setting %s, but this server's "
-                        "arbiter.yaml does not, so nothing was changed. Apply "
-                        "the policy on the server whose files are current; or, "
-                        "to remove the setting, write \"%s: %s\"",
-                        setting, setting, empty);
-}
-
-enum hf_err arbiter_access_check_complete(const struct arbiter_access *current,
-                                          const struct arbiter_access *next,
-                                          struct hf_error *error)
-{
-    if (arbiter_access_issuer(current, "") && !next->has_oidc)
-        return refuse_omission("oidc", "{}", error);
-    if (arbiter_access_admits_pods(current) && !next->has_kubernetes)
-        return refuse_omission("kubernetes", "{}", error);
-    if (current->proxies[0] && !next->has_proxies)
-        return refuse_omission("proxies", "[]", error);
-    return HF_ERR_OK;
-}

@@ -65,13 +65,5 @@ const char *arbiter_issuer_text(const struct arbiter_issuer *issuer,
  * issuer. */
 const char *arbiter_issuer_setting(const struct arbiter_issuer *issuer,
                                    const struct hf_field *field);
-/*
- * Check that `next` mentions each setting that has a value in `current`. A file
- * that does not is probably that of the wrong server, and applying it would
- * shut out all clients that depend on the setting. Error: CONFIG.
- */
-enum hf_err arbiter_access_check_complete(const struct arbiter_access *current,
-                                          const struct arbiter_access *next,
-                                          struct hf_error *error);
 
 #endif

@@ -151,6 +151,8 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
         bool has_members = arbiter_members(settings.persons, settings.readers,
                                            &members, &member_count);
 
+        to->omits_persons = !settings.persons;
+        to->omits_readers = !settings.readers;
         to->access = config.access;
         config.access.issuers = NULL;
         if (!policy_document_fill(to, &classes.known, members, member_count) ||

@@ -317,3 +317,35 @@ bool policy_document_compare(const struct policy_document *before,
                                      &after->members[i], to);
     return is_complete && compare_access(&before->access, &after->access, to);
 }
+
+static enum hf_err refuse_omission(const char *setting, const char *empty,
+                                   struct hf_error *error)
+{
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "the policy has the setting %s, but this server's "
+                        "arbiter.yaml does not, so nothing was changed. Apply "
+                        "the policy on the server whose files are current; or, "
+                        "to remove the setting, write \"%s: %s\"",
+                        setting, setting, empty);
+}
+
+enum hf_err
+policy_document_check_complete(const struct policy_document *current,
+                               const struct policy_document *next,
+                               struct hf_error *error)
+{
+    if (arbiter_access_issuer(&current->access, "") && !next->access.has_oidc)
+        return refuse_omission("oidc", "{}", error);
+    if (arbiter_access_admits_pods(&current->access) &&
+        !next->access.has_kubernetes)
+        return refuse_omission("kubernetes", "{}", error);
+    if (current->access.proxies[0] && !next->access.has_proxies)
+        return refuse_omission("proxies", "[]", error);
+    for (size_t i = 0; i < current->member_count; i++) {
+        if (current->members[i].person[0] && next->omits_persons)
+            return refuse_omission("persons", "{}", error);
+        if (current->members[i].is_reader && next->omits_readers)
+            return refuse_omission("readers", "[]", error);
+    }
+    return HF_ERR_OK;
+}

@@ -37,6 +37,9 @@ struct policy_document {
     size_t class_count;
     struct arbiter_member *members;
     size_t member_count;
+    /* The document was read from files that lack this setting. Not saved. */
+    bool omits_persons;
+    bool omits_readers;
     struct arbiter_access access;
     /* Release 0.9.0 keeps its revocations here. This list only passes
      * revocations to and from that release; see revocations.h. */
@@ -86,5 +89,14 @@ bool policy_describe_revocation(const struct hf_revocation *revocation,
 bool policy_document_compare(const struct policy_document *before,
                              const struct policy_document *after,
                              struct hf_policy_out *to);
+/*
+ * Check that `next` mentions each setting that has a value in `current`. A file
+ * that does not is probably that of the wrong server, and applying it would
+ * shut out all clients that depend on the setting. Error: CONFIG.
+ */
+enum hf_err
+policy_document_check_complete(const struct policy_document *current,
+                               const struct policy_document *next,
+                               struct hf_error *error);
 
 #endif

@@ -394,7 +394,7 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
     if (read_files(policy, next, error))
         return error->code;
     if (current->version && policy->context->is_on_etcd &&
-        arbiter_access_check_complete(&current->access, &next->access, error))
+        policy_document_check_complete(current, next, error))
         return error->code;
     /* Once the policy has these settings, it keeps them, even if all are empty.
      * Otherwise what is left in some arbiter's file would count again. */

@@ -141,6 +141,23 @@ job_ends_well() {
     on web1 lockrun --class=pay --key=t/n/other -- true
 }
 
+@test "an apply on a server whose file lacks the persons or the readers is refused" {
+    local name
+    fleet_start a b
+    printf '%s\n' 'persons: {alice: [unix:alice]}' 'readers: [cert:monitor]' >a.yaml
+    echo 'readers: []' >b.yaml
+    for name in a b; do
+        stop $name
+        serve $name --config=$name.yaml
+    done
+    at a lockctl policy apply
+    exits 78 'write "persons: {}"' at b lockctl policy apply
+    echo 'persons: {}' >b.yaml
+    exits 78 'write "readers: []"' at b lockctl policy apply
+    echo 'readers: []' >>b.yaml
+    exits 0 cert:monitor at b lockctl policy apply
+}
+
 @test "L43: a server that cannot be verified is passed over, and opens no class" {
     echo 'quorum_loss: open' >classes/open.yaml
     fleet_start a b
