@@ -41,6 +41,10 @@ struct hf_tls {
 };
 
 struct hf_tls_conn {
+    SSL_CTX *context; /* a counted reference */
+    int fd;
+    /* Created by the first read or write. In an overload most connections are
+     * closed before that, and they must cost as little as possible. */
     SSL *ssl;
     struct hf_tls_names names;
     int reads; /* attempts to read the socket in the current call of OpenSSL */
@@ -322,28 +326,41 @@ static long limit_reads(BIO *bio, int operation, const char *data, size_t size,
     return -1;
 }
 
-/* Prepare for a call into OpenSSL that may use the socket. */
-static void begin_call(struct hf_tls_conn *conn)
+static bool create_ssl(struct hf_tls_conn *conn)
+{
+    SSL *ssl = SSL_new(conn->context);
+
+    if (!ssl || SSL_set_fd(ssl, conn->fd) != 1) {
+        ERR_clear_error();
+        SSL_free(ssl);
+        return false;
+    }
+    BIO_set_callback_arg(SSL_get_rbio(ssl), (char *)conn);
+    BIO_set_callback_ex(SSL_get_rbio(ssl), limit_reads);
+    SSL_set_accept_state(ssl);
+    conn->ssl = ssl;
+    return true;
+}
+
+/* Prepare for a call into OpenSSL that may use the socket. Returns false if out
+ * of memory. */
+static bool begin_call(struct hf_tls_conn *conn)
 {
     ERR_clear_error();
     conn->reads = 0;
+    return conn->ssl || create_ssl(conn);
 }
 
 struct hf_tls_conn *hf_tls_conn_new(struct hf_tls *tls, int fd)
 {
     struct hf_tls_conn *conn = calloc(1, sizeof(*conn));
 
-    if (!conn)
-        return NULL;
-    conn->ssl = SSL_new(tls->context);
-    if (!conn->ssl || SSL_set_fd(conn->ssl, fd) != 1) {
-        ERR_clear_error();
-        hf_tls_conn_free(conn);
+    if (!conn || SSL_CTX_up_ref(tls->context) != 1) {
+        free(conn);
         return NULL;
     }
-    BIO_set_callback_arg(SSL_get_rbio(conn->ssl), (char *)conn);
-    BIO_set_callback_ex(SSL_get_rbio(conn->ssl), limit_reads);
-    SSL_set_accept_state(conn->ssl);
+    conn->context = tls->context;
+    conn->fd = fd;
     return conn;
 }
 
@@ -352,6 +369,7 @@ void hf_tls_conn_free(struct hf_tls_conn *conn)
     if (!conn)
         return;
     SSL_free(conn->ssl);
+    SSL_CTX_free(conn->context);
     hf_tls_names_clear(&conn->names);
     free(conn);
 }
@@ -382,7 +400,8 @@ ssize_t hf_tls_conn_read(struct hf_tls_conn *conn, void *to, size_t size)
     size_t done;
     int code;
 
-    begin_call(conn);
+    if (!begin_call(conn))
+        return -ENOMEM;
     code = SSL_read_ex(conn->ssl, to, size, &done);
     return code > 0 ? (ssize_t)done : result_of_failure(conn, code);
 }
@@ -393,7 +412,8 @@ ssize_t hf_tls_conn_write(struct hf_tls_conn *conn, const void *from,
     size_t done;
     int code;
 
-    begin_call(conn);
+    if (!begin_call(conn))
+        return -ENOMEM;
     code = SSL_write_ex(conn->ssl, from, size, &done);
     return code > 0 ? (ssize_t)done : result_of_failure(conn, code);
 }
@@ -407,7 +427,7 @@ void hf_tls_conn_end(struct hf_tls_conn *conn)
 {
     if (!conn->ssl)
         return;
-    begin_call(conn);
+    (void)begin_call(conn);
     (void)SSL_shutdown(conn->ssl);
     ERR_clear_error();
     SSL_free(conn->ssl);
