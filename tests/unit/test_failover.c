@@ -449,6 +449,32 @@ static void L31_busy_arbiters_get_few_attempts(void **state)
         assert_int_equal(world.requests[i], 1);
 }
 
+static void L31_a_single_busy_arbiter_gets_few_connections(void **state)
+{
+    (void)state;
+    begin(1, 180000);
+    world.delay = 30000;
+    while (world.now < START + 24000) {
+        assert_int_equal(run(100), HF_SESSION_NO_EVENT);
+        for (size_t i = 0; i < HF_RETRY_SLOTS; i++) {
+            struct hf_http_call *call = world.flights[i].call;
+
+            if (call && !call->progressed_at.ns)
+                call->progressed_at = now();
+        }
+    }
+    assert_in_range(world.requests[0], 3, 4);
+}
+
+static void a_name_that_accepts_no_connection_is_tried_often(void **state)
+{
+    (void)state;
+    begin(1, 180000);
+    world.delay = 30000;
+    assert_int_equal(run(24000), HF_SESSION_NO_EVENT);
+    assert_in_range(world.requests[0], 6, 8);
+}
+
 static void progress_restarts_the_delay_before_a_hedge(void **state)
 {
     (void)state;
@@ -614,6 +640,8 @@ int main(void)
         cmocka_unit_test(every_request_gets_past_a_dead_address),
         cmocka_unit_test(a_silent_arbiter_delays_a_start_by_3_to_4_seconds),
         cmocka_unit_test(L31_busy_arbiters_get_few_attempts),
+        cmocka_unit_test(L31_a_single_busy_arbiter_gets_few_connections),
+        cmocka_unit_test(a_name_that_accepts_no_connection_is_tried_often),
         cmocka_unit_test(progress_restarts_the_delay_before_a_hedge),
         cmocka_unit_test(progress_does_not_delay_the_hedge_of_a_release),
         cmocka_unit_test(a_waiter_leaves_a_silent_arbiter),
