@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Shows how several machines share locks: an arbiter and two "hosts" on this machine.
+# Shows how several machines share locks: an arbiter and three "hosts" on this machine.
 # Each host has its own name and its own certificate, and can lose its power. `./dev
-# demo fleet` runs this; the tools must be in PATH.
+# demo` runs this; the tools must be in PATH.
 set -eu -o pipefail
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-fleet.XXXXXX")
@@ -48,42 +48,47 @@ loses_power() {
     wait "$1" 2>/dev/null || :
 }
 
-say 'One host runs the arbiter, and gives each of the others a file.'
+say 'An arbiter, the lock server, starts here. Three simulated hosts are enrolled.'
 port=$((22000 + $$ % 2000))
-store=sqlite:$work/lock.db
-for host in alpha beta; do
-    echo "  \$ arbiter enroll $host"
-    arbiter enroll "$host" --store="$store" --address="localhost:$port" >/dev/null
-done
-arbiter --store="$store" --listen="https:127.0.0.1:$port" --address="localhost:$port" \
-    2>log &
+settings=(--store="sqlite:$work/lock.db" --address="localhost:$port"
+    --listen="unix:$work/socket,https:127.0.0.1:$port")
+hosts=(alpha beta gamma)
+arbiter "${settings[@]}" 2>log &
 pids+=($!)
 for ((i = 0; i < 100; i++)); do
     ! grep -q ready log || break
     sleep 0.1
 done
 grep -q ready log || { cat log; exit 1; }
+for host in "${hosts[@]}"; do arbiter enroll "$host" "${settings[@]}" >/dev/null; done
 
-say 'A nightly job starts on both hosts, and runs on one of them.'
-line='lockrun -n --key=jobs/nightly -- ./nightly.sh'
-printf '#!/bin/sh\necho "running on $DEMO_HOST"\nsleep 2\n' >nightly.sh
-chmod +x nightly.sh
-echo "  alpha \$ $line"
-(on alpha $line) >out 2>&1 &
-job=$!
-for ((i = 0; i < 100; i++)); do
-    [ ! -s out ] || break
-    sleep 0.1
-done
-show <out
-echo "  beta  \$ $line"
-status=0
-(on beta $line) >refused 2>&1 || status=$?
-show <refused
-[ "$status" = 75 ] || { echo "beta got $status instead of 75"; exit 1; }
-wait "$job"
+say 'All three have this crontab:'
+options='--class=batch --require-arbiter'
+line='./send-invoices >>invoices.log'
+show <<END
+SHELL=/usr/bin/lockrun
+LOCKRUN_OPTIONS=$options
+*/5 * * * * $line
+END
+printf '#!/bin/sh\necho "invoices sent by $DEMO_HOST"\n' >send-invoices
+chmod +x send-invoices
+# start_line HOST: do what cron does with that crontab. The status 75 means "skipped".
+start_line() {
+    (on "$1" env SHELL=lockrun LOCKRUN_OPTIONS="$options" lockrun -c "$line") || [ $? = 75 ]
+}
 
-say 'A service that must run exactly once waits on both hosts.'
+say 'alpha and beta start the line at once, and gamma when they have finished.'
+# Like cron, begin early enough for all hosts to start in the same minute.
+while ((EPOCHSECONDS % 60 >= 50)); do sleep 0.5; done
+start_line alpha &
+start_line beta
+wait $!
+start_line gamma
+echo '  $ cat invoices.log'
+show <invoices.log
+[ "$(wc -l <invoices.log)" = 1 ] || { echo 'the line has not run exactly once'; exit 1; }
+
+say 'A service that must run exactly once waits on two hosts.'
 printf '#!/bin/sh\necho "the service runs on $DEMO_HOST"\nexec sleep 60\n' >service.sh
 chmod +x service.sh
 line='lockrun --require-arbiter -w forever --ttl=5s --key=services/mail -- ./service.sh'
@@ -110,5 +115,6 @@ for ((i = 0; i < 300; i++)); do
 done
 grep runs service.beta | show
 echo "  after $((SECONDS - from)) s"
-(on beta lockctl ls) | show
+echo '  $ lockctl ls'
+(on beta lockctl ls) | cut -c 1-48 | show
 loses_power "$beta"

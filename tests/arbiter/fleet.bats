@@ -1,11 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `./dev demo fleet`, the README's example with two hosts and an arbiter.
+# Tests the first part of `./dev demo`, with three hosts and an arbiter.
+load ../lib/period
 
 @test "a job runs on one host, and a service moves when its host dies" {
+    stay_in_period 60 30
     run "$HF_SRC/examples/fleet.sh"
     echo "$output"
     [ "$status" = 0 ]
-    [[ $output == *'running on alpha'*'jobs/nightly is held by '*') on alpha since'* ]]
+    [[ $output == *'invoices sent by '@(alpha|beta)* ]]
     [[ $output == *'runs on alpha'*'runs on beta'*'services/mail '*beta* ]]
 }
