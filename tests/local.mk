@@ -82,6 +82,7 @@ include tests/hosts/local.mk
 include tests/upgrade/local.mk
 include tests/recovery/local.mk
 include tests/monitoring/local.mk
+include tests/comparison/local.mk
 include tests/release/local.mk
 include tests/portable/local.mk
 include tests/pods/local.mk

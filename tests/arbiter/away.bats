@@ -167,8 +167,8 @@ END
     kill -CONT "$arbiter_pid"
 }
 
-@test "the curl commands in the README take, show, renew and release a lock" {
-    sed -n '/^ask() /,/^```/{/^```/d; s|/run/holdfast-arbiter/socket|arbiter.socket|; p}' "$HF_SRC/README.md" >lines
+@test "the curl commands in protocol.md take, show, renew and release a lock" {
+    sed -n '/^ask() /,/^```/{/^```/d; s|/run/holdfast-arbiter/socket|arbiter.socket|; p}' "$HF_SRC/docs/protocol.md" >lines
     [ "$(wc -l <lines)" = 5 ]
     . <(head -n 3 lines) >answers
     [ "$(grep -o '"token"' answers | wc -l)" = 2 ]

@@ -66,6 +66,16 @@ name_persons() {
     have_run job.sh fetch-mail reindex backup
 }
 
+@test "README: the crontab of a fleet has the same lines as before, and runs them" {
+    diff <(recipe README.md 'pg_dump') <(recipe README.md 'LOCKRUN_OPTIONS' | tail -n +3)
+    program srv/shop/send-invoices
+    program bin/pg_dump
+    mkdir srv/backup
+    through_arbiter
+    recipe README.md 'LOCKRUN_OPTIONS' | is_silent
+    have_run send-invoices pg_dump
+}
+
 # ---- the guide ----------------------------------------------------------------
 
 @test "guide: the line runs again at once, and an overlap is reported without a hash" {

@@ -8,7 +8,7 @@ setup() { cd "$BATS_TEST_TMPDIR"; }
 # builds nothing. The stubs write three files: "asked" lists the packages that ./dev wants,
 # "servers" the scripts of tests/peers that it calls, and "ran" the arguments of tests/run.
 copy_dev() {
-    mkdir -p bin build/tests tests/peers/{etcd,keycloak,chdb,kubernetes,drivers,clients,previous}
+    mkdir -p bin build/tests tests/peers/{etcd,keycloak,chdb,kubernetes,consul,drivers,clients,previous}
     cp "$HF_SRC/dev" .
     cp "$HF_BUILD/tests/suites.list" build/tests
     make -s --no-print-directory -C "$HF_BUILD" print-ci-suites >ci-suites
@@ -17,7 +17,7 @@ copy_dev() {
     echo : | tee bin/autoreconf >bin/apt-get
     echo 'case $* in *print-ci-suites) cat ci-suites ;; esac' >bin/make
     echo 'echo "$@" >ran' >tests/run
-    echo 'echo "$0" "$@" >>servers' | tee tests/peers/{etcd,keycloak,chdb,kubernetes,drivers,clients,previous}/build >tests/peers/build
+    echo 'echo "$0" "$@" >>servers' | tee tests/peers/{etcd,keycloak,chdb,kubernetes,consul,drivers,clients,previous}/build >tests/peers/build
     chmod +x bin/* tests/run tests/peers/build tests/peers/*/build
     PATH=$PWD/bin:$PATH
 }
