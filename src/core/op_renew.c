@@ -68,6 +68,16 @@ static hf_lease_id *find_revoked(const struct hf_op *op)
     return NULL;
 }
 
+/* If an advance has ended the session, answer LOST and return false. */
+static bool require_current_epoch(struct hf_op *op)
+{
+    if (!hf_policy_has_outlived_epoch(op->core, op->request->session.id))
+        return true;
+    hf_trace(op, "lost: the epoch has been advanced");
+    hf_op_finish(op, HF_ANSWER_LOST);
+    return false;
+}
+
 static void read_holds(struct hf_op *op, int state);
 
 static void renew_start(struct hf_op *op)
@@ -84,11 +94,8 @@ static void renew_start(struct hf_op *op)
         request->in.renew.holds[i].is_held = false;
     if (!hf_seal_require_open(op))
         return;
-    if (hf_policy_has_outlived_epoch(op->core, request->session.id)) {
-        hf_trace(op, "lost: the epoch has been advanced");
-        hf_op_finish(op, HF_ANSWER_LOST);
+    if (!require_current_epoch(op))
         return;
-    }
     if (find_revoked(op))
         read_holds(op, READ_FIRST);
     else
@@ -230,6 +237,11 @@ static void handle_read(struct hf_op *op)
         hf_op_finish(op, HF_ANSWER_LOST);
         return;
     }
+    /* The epoch may have been advanced since the renewal began. The session
+     * record does not rule that out, because hf_acquire_settle can create it
+     * again. */
+    if (!require_current_epoch(op))
+        return;
     if (session)
         request->session.revision = session->changed;
     for (i = op->u.renew.first; i < page_end(op); i++) {

@@ -12,6 +12,7 @@ unit_programs = \
 	tests/unit/test_class_file \
 	tests/unit/test_classes \
 	tests/unit/test_client_fail \
+	tests/unit/test_core_epoch \
 	tests/unit/test_core_load \
 	tests/unit/test_deadline \
 	tests/unit/test_duration \
@@ -217,6 +218,8 @@ tests_unit_test_wire_LDADD = $(HF_UNIT_LIBS) \
 	src/http/libhf_http.a $(HF_CORE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_yaml_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(YAML_LIBS)
 tests_unit_test_yaml_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
+tests_unit_test_core_epoch_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a $(HF_API_LIBS) \
+	$(HF_SIM_LIBS) $(JANSSON_LIBS)
 tests_unit_test_core_load_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a $(HF_API_LIBS) \
 	$(HF_SIM_LIBS) $(JANSSON_LIBS)
 tests_unit_test_core_load_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
