@@ -24,6 +24,7 @@
 #include "store/etcd/state.h"
 #include "store/etcd/task.h"
 #include "store/etcd/txn/txn.h"
+#include "store/etcd/watch/cache.h"
 #include "tests/lib/cmocka_all.h"
 
 enum { TTL_MS = 1000, HALF_MS = 600 /* Two of these exceed the TTL. */ };
@@ -94,6 +95,19 @@ static bool has_key_after(struct hf_store *store)
     return !branch.held;
 }
 
+static void put_key_on_new_lease(void)
+{
+    struct hf_store_request grant = {.kind = HF_STORE_LEASE_GRANT,
+                                     .ttl_ms = TTL_MS};
+    struct hf_action put = {.kind = HF_DO_PUT, .key = {"k", 1}};
+    struct hf_branch branch = {.then = &put, .then_count = 1};
+
+    assert_true(ask(a, &grant));
+    put.lease = lease = grant.lease;
+    assert_true(ask(
+        a, &(struct hf_store_request){.branches = &branch, .branch_count = 1}));
+}
+
 /*
  * Create a lease with one key. `a` is the lease's timekeeper, and `b` has read
  * the lease's record.
@@ -102,10 +116,6 @@ static int set_up(void **state)
 {
     static int count;
     struct hf_store **stores[] = {&a, &b, &reader};
-    struct hf_store_request grant = {.kind = HF_STORE_LEASE_GRANT,
-                                     .ttl_ms = TTL_MS};
-    struct hf_action put = {.kind = HF_DO_PUT, .key = {"k", 1}};
-    struct hf_branch branch = {.then = &put, .then_count = 1};
     char prefix[64];
     struct hf_etcd_options options = {.endpoints = getenv("HF_ETCD"),
                                       .prefix = prefix};
@@ -117,10 +127,7 @@ static int set_up(void **state)
         assert_int_equal(hf_etcd_open(&sys, &options, stores[i], &error), 0);
         run(*stores[i], NULL);
     }
-    assert_true(ask(a, &grant));
-    put.lease = lease = grant.lease;
-    assert_true(ask(
-        a, &(struct hf_store_request){.branches = &branch, .branch_count = 1}));
+    put_key_on_new_lease();
     assert_true(has_record(b));
     run(b, NULL);
     return 0;
@@ -402,6 +409,88 @@ static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
     assert_int_equal(sweep->number, before + 1);
 }
 
+/* Run a sweep of `b` until it has read the lease records, but not the keys. */
+static void sweep_leases(void)
+{
+    struct hf_etcd_sweep *sweep = &((struct hf_etcd *)b)->sweep;
+
+    sweep->keys_at = now;
+    (void)hf_etcd_sweep_tick((struct hf_etcd *)b);
+    /* The first page takes some time, so the sweep pauses after it. */
+    pass(1);
+    run(b, NULL);
+    assert_int_equal(sweep->step, HF_SWEEP_KEYS);
+}
+
+/* Run the rest of that sweep. */
+static void sweep_keys(void)
+{
+    struct hf_etcd_sweep *sweep = &((struct hf_etcd *)b)->sweep;
+
+    now = sweep->page_at;
+    run(b, NULL);
+    assert_int_equal(sweep->step, HF_SWEEP_IDLE);
+    /* An aborted sweep would be repeated within a second. */
+    assert_true(hf_time_reached(sweep->leases_at, sweep->keys_at));
+}
+
+static void a_sweep_spares_a_lease_that_began_after_it(void **state)
+{
+    (void)state;
+    sweep_leases();
+    put_key_on_new_lease();
+    sweep_keys();
+    assert_true(has_key_after(b));
+}
+
+/* Run the handle until its watch has reported the key of the newest lease. */
+static void await_watch(struct hf_store *store)
+{
+    const struct hf_etcd *etcd = (struct hf_etcd *)store;
+    time_t limit = time(NULL) + 120;
+
+    while (!hf_table_find(&etcd->key_counts, lease)) {
+        assert_true(time(NULL) < limit);
+        (void)poll(NULL, 0, 5);
+        run(store, NULL);
+    }
+}
+
+static void a_sweep_goes_on_after_a_compaction(void **state)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)a;
+    struct hf_task *task;
+    Hf__CompactRequest compact;
+
+    (void)state;
+    sweep_leases();
+    put_key_on_new_lease();
+    /* The compaction would cancel a watch that lags, and so abort the sweep. */
+    await_watch(a);
+    await_watch(b);
+    hf__compact_request__init(&compact);
+    compact.revision = (int64_t)etcd->revision;
+    task = hf_task_new(etcd, HF_TASK_COMPACT, "/etcdserverpb.KV/Compact");
+    assert_true(hf_task_send_message(etcd, task, &compact.base));
+    run(a, NULL);
+    sweep_keys();
+}
+
+/* An arbiter charges a lease to its client for as long as it counts keys on it.
+ */
+static void a_sweep_stops_counting_a_key_whose_delete_was_lost(void **state)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)b;
+    const struct hf_record gone = {.key = {"gone", 4}, .lease = 1 << 16};
+
+    (void)state;
+    hf_etcd_cache_fill(etcd, &gone);
+    assert_int_equal(hf_etcd_count_keys(etcd, gone.lease), 1);
+    sweep_leases();
+    sweep_keys();
+    assert_int_equal(hf_etcd_count_keys(etcd, gone.lease), 0);
+}
+
 /*
  * After a loss of data, the store grants nothing until an operator has advanced
  * its epoch (the high part of every token). The advance first waits for the
@@ -449,7 +538,10 @@ int main(void)
         TEST(a_small_session_does_not_wait_for_all_large_ones),
         TEST(fixed_leases_that_ran_out_before_hold_up_no_session),
         TEST(showing_all_leases_does_not_restart_the_first_sweep),
+        TEST(a_sweep_spares_a_lease_that_began_after_it),
+        TEST(a_sweep_stops_counting_a_key_whose_delete_was_lost),
         TEST(an_advance_waits_for_a_grant_without_an_answer),
+        TEST(a_sweep_goes_on_after_a_compaction),
     };
 
     hf_sys_init_real(&sys);

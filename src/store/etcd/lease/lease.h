@@ -47,9 +47,8 @@ struct hf_etcd_lease {
     /* While this handle is the timekeeper, the revision at which it wrote the
      * lease record. Otherwise 0. */
     uint64_t own_revision;
-    /* True if a closing handle has written the remaining time
-     * of the lease into the lease record. Every handle then counts that time
-     * down. */
+    /* True if a closing handle has written the remaining time of the lease into
+     * the lease record. Every handle then counts that time down. */
     bool has_remainder;
     /* When the client last renewed the lease through this handle, or 0. */
     struct hf_time renewed_at;

@@ -6,8 +6,10 @@
  * the sweep revokes that backing lease. Such keys remain if a revocation fails,
  * or if an arbiter dies while it is ending a lease.
  *
- * All pages are read at one revision. Otherwise the keys of a lease that was
- * created between two pages would seem to have no lease record.
+ * Each page is read at the newest revision, because an older one might be
+ * compacted before a slow sweep is over. So the sweep can miss the record of a
+ * lease that was created after the first page, and still find its keys. It
+ * therefore revokes nothing because of a key that was written after that page.
  *
  * A lease record is the etcd key PREFIX/lease/ID, whose existence keeps one of
  * our leases valid. A backing lease is the etcd lease to which the keys of that
@@ -52,6 +54,7 @@ static void stop_sweep(struct hf_etcd_sweep *sweep)
     sweep->task = NULL; /* the answer to a page in flight is ignored */
     hf_table_clear(&sweep->backings);
     hf_table_clear(&sweep->changed);
+    hf_table_clear(&sweep->ended);
 }
 
 void hf_etcd_sweep_abort(struct hf_etcd *etcd)
@@ -109,7 +112,6 @@ static void read_page(struct hf_etcd *etcd)
     /* Including the terminating NUL gives the next possible key, so the page
      * starts after the last key that was read. */
     range->key.len++;
-    range->revision = (int64_t)sweep->revision;
     range->limit = PAGE;
     sweep->task->narrowed = !sweep->is_wide && hf_etcd_narrow(etcd, range);
     hf_task_send_txn(etcd, sweep->task, txn);
@@ -136,6 +138,19 @@ struct hf_time hf_etcd_sweep_tick(struct hf_etcd *etcd)
 /* ---- answers ------------------------------------------------------------- */
 
 /*
+ * Return whether the key's lease has ended, and the sweep has yet to revoke it.
+ * A key that is no newer than the first page has existed all the time while the
+ * lease records were read, so the record of a valid lease would have been
+ * found.
+ */
+static bool is_left_behind(const struct hf_etcd_sweep *sweep,
+                           const Hf__KeyValue *kv)
+{
+    return (uint64_t)kv->mod_revision <= sweep->revision &&
+           !hf_table_find(&sweep->backings, (uint64_t)kv->lease);
+}
+
+/*
  * Process one lease record or key that the sweep has read. Returns false if
  * memory ran out.
  */
@@ -149,12 +164,14 @@ static bool take_record(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     hf_etcd_sample(etcd, kv);
     if (!backing)
         return true;
+    if (is_record)
+        (void)hf_table_remove(&sweep->ended, record.lease);
     if (sweep->step == HF_SWEEP_LEASES) {
         struct hf_etcd_lease *lease = hf_etcd_lease_seen(etcd, kv);
 
         if (lease)
             lease->sweep = sweep->number;
-    } else if (!hf_table_find(&sweep->backings, backing)) {
+    } else if (is_left_behind(sweep, kv)) {
         hf_etcd_revoke_send(etcd, is_record ? record.lease : backing << 16,
                             NULL);
     } else if (sweep->fills_cache && is_record) {
@@ -182,7 +199,9 @@ static void finish_leases(struct hf_etcd *etcd)
     sweep->keeps_alive = false;
     sweep->step = HF_SWEEP_KEYS;
     sweep->after_size = 0;
-    if (!sweep->reads_keys)
+    if (sweep->reads_keys)
+        hf_etcd_cache_find_ended(etcd, &sweep->ended);
+    else
         stop_sweep(sweep);
 }
 
@@ -202,6 +221,7 @@ static void finish_keys(struct hf_etcd *etcd)
     sweep->keys_at = hf_time_min(
         sweep->keys_at, at.ns > sweep->leases_at.ns ? at : sweep->leases_at);
     sweep->fills_cache = false;
+    hf_etcd_cache_drop_counts(etcd, &sweep->ended);
     stop_sweep(sweep);
 }
 

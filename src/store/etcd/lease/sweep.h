@@ -17,23 +17,27 @@
 
 /*
  * The state of the sweep. A sweep first reads all lease records and then, if
- * `reads_keys`, all keys. It reads both in pages, at one revision.
+ * `reads_keys`, all keys. It reads both in pages.
  */
 struct hf_etcd_sweep {
     enum { HF_SWEEP_IDLE, HF_SWEEP_LEASES, HF_SWEEP_KEYS } step;
     unsigned int number;
-    struct hf_task *task; /* the page in flight, or NULL */
-    uint64_t revision;
+    struct hf_task *task;               /* the page in flight, or NULL */
+    uint64_t revision;                  /* that of the first page */
     char after[HF_STORE_KEY_BYTES_MAX]; /* the last key that was read */
     size_t after_size;
     /* The backing leases that this sweep must not revoke, because they have a
-     * lease record or because the sweep has revoked them already. */
+     * lease record or a key newer than `revision`, or because the sweep has
+     * revoked them already. */
     struct hf_table backings;
     /* If this sweep fills the cache of keys (watch/cache.h), the hashes of the
      * keys that the watch has reported since the sweep began. What the sweep
      * reads about these keys may be older than the watch's report, so the sweep
      * must not overwrite their entries in the cache. */
     struct hf_table changed;
+    /* The leases that have ended, and on which the cache counts keys although
+     * this sweep has read none so far. The watch may have lost the deletes. */
+    struct hf_table ended;
     struct hf_time began;
     struct hf_time page_at;
     struct hf_time leases_at; /* when the next sweep begins */

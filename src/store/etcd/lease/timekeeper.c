@@ -6,10 +6,9 @@
  * timekeeper dies, another handle adopts the lease by writing the record. Two
  * kinds of lease have no timekeeper, and any handle may expire them. The first
  * is a lease that is never renewed. The second is a lease into whose record a
- * closing handle has written the remaining time (the hand-over).
- * The comments below refer to the numbered rules in
- * docs/internals/etcd-store.md. If any of rules 1 to 5 is left out, two clients
- * can hold the same key.
+ * closing handle has written the remaining time (the hand-over). The comments
+ * below refer to the numbered rules in docs/internals/etcd-store.md. If any of
+ * rules 1 to 5 is left out, two clients can hold the same key.
  *
  * A handle is one open instance of the store, usually one per arbiter (lock
  * server). The lease record is the etcd key PREFIX/lease/ID, and a lease with
@@ -64,8 +63,7 @@ struct record {
     /* The name of the timekeeper. It is 0 for a lease that is never renewed,
      * for which every handle runs a timer. */
     uint64_t keeper;
-    /* The time that was left at the hand-over, or 0. See
-     * build_hand_over. */
+    /* The time that was left at the hand-over, or 0. See build_hand_over. */
     int64_t left_ms;
 };
 

@@ -142,6 +142,27 @@ void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
         hf_etcd_lease_absent(etcd, id, (uint64_t)kv->mod_revision);
 }
 
+void hf_etcd_cache_find_ended(const struct hf_etcd *etcd,
+                              struct hf_table *leases)
+{
+    for (size_t i = 0; i < etcd->key_counts.room; i++) {
+        const struct hf_table_row *row = &etcd->key_counts.rows[i];
+
+        if (row->item && !hf_table_find(&etcd->leases, row->id))
+            (void)hf_table_add(leases, row->id, (void *)(uintptr_t)row->id);
+    }
+}
+
+void hf_etcd_cache_drop_counts(struct hf_etcd *etcd,
+                               const struct hf_table *leases)
+{
+    hf_lease_id id;
+    size_t at = 0;
+
+    while ((id = (uintptr_t)hf_table_next(leases, &at)))
+        (void)hf_table_remove(&etcd->key_counts, id);
+}
+
 void hf_etcd_cache_reset(struct hf_etcd *etcd)
 {
     hf_table_clear(&etcd->seen);

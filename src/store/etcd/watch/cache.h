@@ -7,6 +7,7 @@
 #ifndef HF_STORE_ETCD_WATCH_CACHE_H
 #define HF_STORE_ETCD_WATCH_CACHE_H
 
+#include "base/hash_table.h"
 #include "store/etcd/task.h"
 
 /*
@@ -38,6 +39,15 @@ void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record);
  * and to the table of leases.
  */
 void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event);
+/*
+ * Add to `leases` each lease that has ended, but on which the cache still
+ * counts keys. Its id is also the item. Some are left out if memory runs out.
+ */
+void hf_etcd_cache_find_ended(const struct hf_etcd *etcd,
+                              struct hf_table *leases);
+/* Count no keys any more on the leases in such a table. */
+void hf_etcd_cache_drop_counts(struct hf_etcd *etcd,
+                               const struct hf_table *leases);
 /*
  * Empty the cache, because events may have been missed. Until a sweep has read
  * all keys again, hf_etcd_count_seen reports every key as existing, and
