@@ -64,6 +64,12 @@ forged() {
     [ -e ran ]
 }
 
+@test "show does not take the same uid on another host for the caller" {
+    arbiter_start
+    answers 201 POST /v1/locks/t/n/k '{"host":"s2","pid":4242}'
+    HOLDFAST_STORE=unix:$socket lockctl show t/n/k | grep -E '^holder +s2, .*, on another host$'
+}
+
 @test "the message about another host's job has names, and no hash or pid namespace" {
     unshare --pid --fork true 2>/dev/null || skip 'no pid namespaces here'
     hosts_start web1 web2

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "api/token.h"
@@ -128,6 +129,19 @@ static void add_processes(struct hf_buf *to, const struct process_tree *tree)
     (void)hf_buf_add_str(to, tree->more ? ", ...\n" : "\n");
 }
 
+/* The same uid may be another person on another host. `is_foreign` does not
+ * cover that for the clients on the Unix sockets of two arbiters. */
+static const char *relation_to_caller(const struct hf_hold_info *info)
+{
+    struct utsname here;
+
+    if (info->who.uid != geteuid() || info->is_foreign)
+        return "not you";
+    if (!uname(&here) && strcmp(info->who.host, here.nodename) != 0)
+        return "on another host";
+    return "which is you";
+}
+
 static void add_holder(const struct shown *shown,
                        const struct hf_hold_info *info)
 {
@@ -140,8 +154,7 @@ static void add_holder(const struct shown *shown,
              hf_holder_where(who), who->pid,
              hf_holder_is_workload(who) ? phrase_of("%" PRIu32, who->uid).text
                                         : user_print(who->uid).text,
-             who->uid == geteuid() && !info->is_foreign ? "which is you"
-                                                        : "not you");
+             relation_to_caller(info));
     if (hf_holder_where(who) != who->host)
         line_add(to, "host", "%s", who->host);
     line_add(to, "program", "%s", who->program);
