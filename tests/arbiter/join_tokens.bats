@@ -72,6 +72,7 @@ job_ends_well() {
     exits 0 '"changed":false' joins web1 "$line" --json
     [ "$before" = "$(cat web1/*)" ]
     exits 78 'is enrolled as web1' joins web1 "$line" --name=web2
+    lockctl host ls | grep -E '^HOST +STATE +VALID-FROM +EXPIRES '
     lockctl host ls | grep -E "^web1 +valid .* $(token_id)$"
     lockctl join-token ls | grep -E 'used-up +web\* +1/1'
 }

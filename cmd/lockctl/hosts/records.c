@@ -176,9 +176,12 @@ static void print_hosts_json(struct lockctl *ctl,
 int lockctl_host_ls(struct lockctl *ctl)
 {
     static const struct table_column columns[] = {
-        {.title = "HOST", .folds = true}, {.title = "STATE"},
-        {.title = "SINCE", .drop = 1},    {.title = "EXPIRES"},
-        {.title = "JOIN-TOKEN"},          {.title = NULL},
+        {.title = "HOST", .folds = true},
+        {.title = "STATE"},
+        {.title = "VALID-FROM", .drop = 1},
+        {.title = "EXPIRES"},
+        {.title = "JOIN-TOKEN"},
+        {.title = NULL},
     };
     const struct hf_enrollment_out *out = &ctl->request.out.enrollment;
     struct hf_error error;
