@@ -144,7 +144,8 @@ static int answer_held(const struct lockfence_run *run)
         return cannot_tell(
             run,
             "cannot tell: LOCK_STATE is not set. Either lockrun did not start "
-            "this job, or something in between dropped the environment (sudo: "
+            "this job, or it could not write to /dev/shm, "
+            "or something in between dropped the environment (sudo: "
             "--preserve-env=LOCK_TOKEN,LOCK_KEY,LOCK_SESSION,LOCK_STATE; ssh: "
             "not possible from another host; docker exec: -e LOCK_STATE, and "
             "the directory of the file as a volume)");

@@ -70,3 +70,18 @@ has_code() {
     [[ $status == 0 && $output == *'random bytes'* ]]
     answers 201 POST /v1/locks/t/n/k
 }
+
+@test "without a writable /dev/shm a job runs, and is told why it has no LOCK_STATE" {
+    unshare -m true || skip 'needs mount namespaces'
+    arbiter_start
+    without_shm() {
+        unshare -m sh -c 'mount -t tmpfs -o ro none /dev/shm && exec "$@"' sh \
+            lockrun --store="unix:$socket" --key=t/n/k -- "$@"
+    }
+    without_shm true 2>"$D/err"
+    grep '/dev/shm.*no LOCK_STATE' "$D/err"
+    # One pipe for both outputs, as under cron: only a job that needs the file causes a mail.
+    [ -z "$(without_shm true 2>&1)" ]
+    run without_shm lockfence held
+    [[ $status == 2 && $output == *'/dev/shm'*'as a volume)' ]]
+}

@@ -206,6 +206,12 @@ static int start_job(struct run *run)
     if (!fsm_is_unlocked(&run->fsm))
         state_writer_update(&run->state_writer, run->fsm.session, run->sys,
                             &run->say);
+    /* Few jobs read the file, so its absence is not worth a mail. */
+    if (words.token && !words.state && !hf_session_is_local(run->fsm.session) &&
+        !is_output_mailed())
+        say(&run->say,
+            "cannot create a file in /dev/shm, so the job has no LOCK_STATE "
+            "for lockfence held; mount a writable tmpfs there");
     if (program_runs_work_elsewhere(run->program.absolute) &&
         !is_output_mailed())
         warn_of_work_elsewhere(run);
