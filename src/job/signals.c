@@ -113,11 +113,11 @@ bool signals_capture(struct signals *signals)
     return signals->fd >= 0;
 }
 
-void signals_allow_job_control(const struct signals *signals)
+void signals_take_all_but_job_control(const struct signals *signals)
 {
     sigset_t taken;
 
-    sigprocmask(SIG_BLOCK, NULL, &taken);
+    sigfillset(&taken);
     sigdelset(&taken, SIGTSTP);
     sigdelset(&taken, SIGTTIN);
     sigdelset(&taken, SIGTTOU);

@@ -53,9 +53,10 @@ bool signals_capture(struct signals *signals);
 /*
  * Unblocks SIGTSTP, SIGTTIN, SIGTTOU and SIGCONT after signals_capture, so that
  * they stop and resume this process as usual. From then on, signals_next
- * reports exactly the signals that remain blocked.
+ * reports all other signals, even those such as SIGTRAP. This is for a process
+ * without a guardian, whose command nobody would end if one of them killed it.
  */
-void signals_allow_job_control(const struct signals *signals);
+void signals_take_all_but_job_control(const struct signals *signals);
 /*
  * Reads the next signal into *arrived, without blocking. Returns false if none
  * has arrived. Signals that were ignored when lockrun was started are not

@@ -74,16 +74,11 @@ static int spawn(struct pg_child *child, char **command)
 /* Run the command, and store its wait status. Returns 0 or an errno. */
 static int supervise(struct pg_child *child, char **command, int *status)
 {
-    sigset_t all;
     int errnum;
 
     if (!signals_capture(&child->signals))
         return errno;
-    /* Also block signals such as SIGTRAP. If one of them killed us, nobody
-     * would end the command. */
-    sigfillset(&all);
-    sigprocmask(SIG_SETMASK, &all, NULL);
-    signals_allow_job_control(&child->signals);
+    signals_take_all_but_job_control(&child->signals);
     errnum = spawn(child, command);
     if (!errnum)
         *status = wait_for_exit(child);
