@@ -91,6 +91,7 @@ two_terminals() {
     within 40 test -e "$D/termed"
     exits 75 '' lockrun -n --key=$key -- true
     exits 0 'revoked by two operators' lockctl show $key
+    lockctl ls | grep -E "^$key +revoked "
     touch "$D/may-stop"
     wait "$job" || ended=$?
     [ "$ended" = 79 ]

@@ -45,6 +45,13 @@ none_runs() { [ -z "$(running "$1")" ]; }
 children_of() { cat "/proc/$1"/task/*/children 2>/dev/null; }
 is_free() { lockrun -n --key t/n/k --skip -- touch "$D/was_free" && [ -e "$D/was_free" ]; }
 
+# A process and all its descendants that can still be found through their parents.
+tree_of() {
+    local child
+    echo "$1"
+    for child in $(children_of "$1"); do tree_of "$child"; done
+}
+
 # Checks in the file system, not in lockrun's messages, that the job's cgroup was removed.
 no_cgroup_is_left() {
     local session=$1 place

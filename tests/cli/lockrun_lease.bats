@@ -136,13 +136,6 @@ END
     [ "$status" = 3 ]
 }
 
-# A process and all its descendants that can still be found through their parents.
-tree_of() {
-    local child
-    echo "$1"
-    for child in $(children_of "$1"); do tree_of "$child"; done
-}
-
 # bats test_tags=embedded:late
 @test "a job that was stopped beyond its TTL continues if nobody has taken the key" {
     runs_on --ttl 5s

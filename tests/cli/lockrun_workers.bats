@@ -22,17 +22,11 @@ leads() {
     appears up
 }
 
-# Prints the pid $1 and the pids of all its descendants.
-with_descendants() {
-    echo "$1"
-    for child in $(pgrep -P "$1"); do with_descendants "$child"; done
-}
-
 # Sends the signal $1 to lockrun and its descendants. lockrun is stopped meanwhile, so that
 # the result does not depend on how quickly the signals follow each other.
 signal_every_process() {
     local all
-    all=$(with_descendants "$started")
+    all=$(tree_of "$started")
     kill -STOP "$started"
     kill -s "$1" $all
     kill -CONT "$started"
@@ -119,4 +113,29 @@ ends_worker_first() {
     within 10 gone "$started"
     ended "$started"
     [ "$status" = 129 ]
+}
+
+@test "--restart ends if a wrapper reports with 128+n that the signal has killed its child" {
+    leads --restart -- sh -c 'trap "exit 129" HUP; touch up; while :; do sleep 0.05; done'
+    kill -HUP "$started"
+    within 10 gone "$started"
+    ended "$started"
+    [ "$status" = 129 ]
+}
+
+@test "SIGINT after the command's exit ends a background command that ignores SIGINT" {
+    leads -- sh -c 'sleep 300 & touch up'
+    within 10 grep -q 'still running' err
+    kill -INT "$started"
+    within 10 gone "$started"
+    ended "$started"
+    [ "$status" = 130 ]
+}
+
+@test "a process that starts after SIGTERM to the group is ended too" {
+    leads --grace=1s -- sh -c 'trap "sleep 300 & exit 3" TERM; touch up; while :; do sleep 0.05; done'
+    kill -TERM -- "-$started"
+    within 10 gone "$started"
+    ended "$started"
+    [ "$status" = 3 ]
 }

@@ -83,12 +83,6 @@ has_guardian() { guardian_of "$1" >/dev/null; }
 # command_of PID: the pid of the command of that lockrun, which is also the id of the job's
 # process group.
 command_of() { pgrep -o -P "$(guardian_of "$1")"; }
-# The pids of a process and all its descendants.
-tree_of() {
-    local pid
-    echo "$1"
-    for pid in $(pgrep -P "$1"); do tree_of "$pid"; done
-}
 is_stopped() { [[ $(cat "/proc/$1/stat" 2>/dev/null) == *') T '* ]]; }
 
 # Creates the script $D/hiding, a job whose processes ignore SIGTERM and try to escape: by

@@ -331,9 +331,10 @@ static void live_on_a_full_disk(struct owner_lab *lab)
         must(j < 1000);
         must(lab->error.code == HF_ERR_NOSPACE);
         must(strstr(lab->error.text, lab->path) != NULL);
-        /* Delete the keys in a different order than they were put. */
+        /* Delete the keys in a different order than they were put. The step is
+         * a prime that divides no count of keys, so it reaches each key. */
         for (j = 0; j < i * i * 17; j++) {
-            snprintf(key, sizeof(key), "k/%d", j * 7 % (i * i * 17));
+            snprintf(key, sizeof(key), "k/%d", j * 19 % (i * i * 17));
             must(owner_delete(lab, key) == HF_OUTCOME_COMMITTED);
         }
         (void)owner_renew(lab, lease);
