@@ -27,7 +27,7 @@ class LockOptions(TypedDict, total=False):
     timeout: float | None
     """How long to wait while others hold the key: 0 tries once, and None, the default, waits
     for as long as the class allows. A timeout above 0 is kept to within a second, even if no
-    arbiter answers."""
+    arbiter answers. A single try waits up to about half a minute for an answer."""
     shared: bool
     """Other shared holders may have the key at the same time."""
     note: str
