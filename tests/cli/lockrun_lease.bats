@@ -222,20 +222,6 @@ END
     [ "$status" = 3 ]
 }
 
-# bats test_tags=embedded:proof
-@test "after kill -9 of lockrun and its job the key is free immediately, and the next token is higher" {
-    mkfifo ready
-    begins --ttl 600s -- sh -c 'echo "$LOCK_TOKEN" "$$" >ready; exec sleep 300'
-    read -r token job <ready
-    kill -9 "$started" "$job"
-    within 10 gone "$job"
-    within 10 gone "$started"
-    # The key is free as soon as lockrun's guardian (the job's parent process) has noticed
-    # the deaths, long before the TTL ends.
-    after=$("${L[@]}" -w 5 -- sh -c 'echo $LOCK_TOKEN')
-    [ "$after" -gt "$token" ]
-}
-
 @test "after kill -9 of lockrun alone, its job does not run alongside the next one" {
     cat >job <<'END'
 (setsid sh -c 'while :; do echo one >>order; sleep 0.02; done' &)

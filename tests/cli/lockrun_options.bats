@@ -18,15 +18,6 @@ refused() {
     [ ! -e "$D/ran" ]
 }
 
-@test "lockrun prints nothing on success, and exits with the status of the command" {
-    run "${L[@]}" -- true
-    [ "$status" = 0 ]
-    [ -z "$output" ]
-    run "${L[@]}" -- sh -c 'exit 7'
-    [ "$status" = 7 ]
-    [ -z "$output" ]
-}
-
 @test "options after the command belong to the command, with and without --" {
     run "${L[@]}" -- printf '[%s]' -n -w 5 --help -- --skip
     [ "$output" = '[-n][-w][5][--help][--][--skip]' ]

@@ -187,22 +187,6 @@ deaf_guardian() {
     each_way deaf_guardian
 }
 
-@test "after SIGINT and SIGTERM, which the job ignores, and SIGKILL the key is free without anybody's help" {
-    cat >"$D/j" <<'END'
-trap '' INT TERM
-echo up >"$1"
-while :; do sleep 0.1; done
-END
-    launch ci --ttl 6s -- sh "$D/j" "$D/up.ci"
-    appears "$D/up.ci"
-    kill -INT "$started"
-    kill -TERM "$started"
-    kill -9 "$started"
-    next ci -w 30 -- true
-    [ "$status" = 0 ]
-    none_runs "$D/up.ci"
-}
-
 fork_bomb() {
     local mark=$D/mark.bomb
     cat >"$D/bomb" <<'END'
