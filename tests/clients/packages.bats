@@ -10,6 +10,8 @@ setup_file() {
     venv=$("$HF_SRC/tests/peers/clients/build" --where) ||
         skip 'there is no httpx; ./dev deps --peers gets it'
     export venv PYTHONDONTWRITEBYTECODE=1
+    # With -trimpath, Go reuses the standard library that it has compiled for etcd.
+    export GOFLAGS="$(go env GOFLAGS) -trimpath"
     pg_start
     sql -c 'CREATE TABLE stock (n int)' -c 'INSERT INTO stock VALUES (0)' -c 'CREATE ROLE app LOGIN' \
         -c 'GRANT SELECT, UPDATE ON stock TO app'
