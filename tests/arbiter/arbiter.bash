@@ -3,6 +3,7 @@
 # by their pid. Sourced: `load arbiter`, or from elsewhere `load ../arbiter/arbiter`.
 . "$HF_SRC/tests/lib/port.bash"
 . "$HF_SRC/tests/lib/period.bash"
+. "$HF_SRC/tests/lib/wait.bash"
 
 # Creates $D, the folder of the test. The class files, each of which defines a set of rules
 # for locks, are in $D/classes.
@@ -26,19 +27,6 @@ arbiter_teardown() {
     done 2>/dev/null
     [ -z "$D" ] || rm -rf "$D"
 }
-
-# within SECONDS COMMAND...: repeat COMMAND until it succeeds, for at most that time.
-within() {
-    local tries=$(($1 * 20))
-    shift
-    until "$@"; do
-        ((tries-- > 0)) || return 1
-        sleep 0.05
-    done
-}
-
-# gone PID: succeed if the process does not exist or is a zombie.
-gone() { [[ ! -e /proc/$1 || $(cat "/proc/$1/stat" 2>/dev/null) == *') Z '* ]]; }
 
 # arbiter_start [OPTION...]: start an arbiter on $socket with the database $D/lock.db,
 # and wait until it is ready. Its pid is in $arbiter_pid, what it logs in $D/log.
@@ -82,6 +70,16 @@ logged() { grep -qF -- "$1" "$D/log"; }
 lacks() {
     if grep -E -- "$2" "$1"; then return 1; fi
 }
+
+# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
+exits() {
+    run "${@:3}"
+    echo "$status: $output"
+    [[ $status == "$1" && $output == *"$2"* ]]
+}
+
+# as USER COMMAND...: run COMMAND as a user of /etc/passwd, with only its primary group.
+as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
 
 # arbiter_stop [SIGNAL]: signal the arbiter, wait for it, and return its exit status.
 arbiter_stop() {

@@ -2,9 +2,6 @@
 # The scenarios of force-release that run both on SQLite and on etcd. Loaded by
 # tests/arbiter/force.bats and tests/etcd/force.bats.
 
-# as USER COMMAND...: run COMMAND as USER.
-as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
-
 # Defines the people and the operators. alice has two accounts. root is an operator but is
 # not listed as a person; carol is listed as a person but is not an operator.
 force_setup() {
@@ -38,13 +35,6 @@ stuck() {
     pids+=("$job")
     within 20 test -s "$D/token"
     token=$(cat "$D/token")
-}
-
-# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
-exits() {
-    run "${@:3}"
-    echo "$status: $output"
-    [[ $status == "$1" && $output == *"$2"* ]]
 }
 
 alice_asks() {

@@ -25,10 +25,3 @@ api() {
 
 # member NAME: print the first string member NAME of the JSON on standard input.
 member() { grep -o "\"$1\":\"[^\"]*" | sed -n '1s/.*"//p'; }
-
-# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
-exits() {
-    run "${@:3}"
-    echo "$status: $output"
-    [[ $status == "$1" && $output == *"$2"* ]]
-}

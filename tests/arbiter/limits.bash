@@ -10,13 +10,6 @@ limits_setup() {
     echo '{quota: {holds: 5, waiters: 2}, quorum_loss: open}' >"$D/classes/few.yaml"
 }
 
-# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
-exits() {
-    run "${@:3}"
-    echo "$status: $output"
-    [[ $status == "$1" && $output == *"$2"* ]]
-}
-
 has_metric() { ask GET /metrics | grep -xF "$1"; }
 has_waiters() { [[ $(lockctl show --json "$1") == *"\"waiting\":$2,"* ]]; }
 

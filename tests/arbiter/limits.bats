@@ -10,7 +10,6 @@ setup() { limits_setup; }
 teardown() { arbiter_teardown; }
 
 alone() { export HOLDFAST_STORE=sqlite:$D/alone.db HOLDFAST_CLASSES=$D/classes; }
-as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
 member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 
 @test "one machine obeys a freeze, and refuses a class with a quota" {

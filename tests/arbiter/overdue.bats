@@ -12,7 +12,6 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-as() { setpriv --reuid "$(id -u "$1")" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
 reports() {
     run lockctl jobs --check
     echo "$output"

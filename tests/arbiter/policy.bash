@@ -3,13 +3,6 @@
 # revoked hosts, on SQLite and on etcd. Loaded by tests/arbiter/policy.bats and
 # tests/etcd/policy.bats.
 
-# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
-exits() {
-    run "${@:3}"
-    echo "$status: $output"
-    [[ $status == "$1" && $output == *"$2"* ]]
-}
-
 # certificate FILE NAME [EXTENSION]: create $D/FILE.pem, with a certificate for NAME and its
 # key. It is signed by $D/ca.pem.
 certificate() {

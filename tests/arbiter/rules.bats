@@ -12,13 +12,6 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-# as USER COMMAND...: run COMMAND as a user of /etc/passwd, with only its primary group.
-as() {
-    local user=$1
-    shift
-    setpriv --reuid "$(id -u "$user")" --regid "$(id -g "$user")" --clear-groups "$@"
-}
-
 @test "a user in a thousand groups is allowed by the name of one" {
     local groups
     groups=$(seq -s, 70001 71000),$(id -g games)

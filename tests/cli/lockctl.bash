@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Shared by the tests of lockctl: a new store for each test, jobs that hold keys until
 # the test ends them, and functions that wait for a condition. Sourced.
+. "${BASH_SOURCE[0]%/*}/../lib/wait.bash"
 
 lockctl_setup() {
     D=$(mktemp -d) || return 1
@@ -59,19 +60,6 @@ lockctl_teardown() {
     kill_arbiter
     rm -rf "$D"
 }
-
-# within SECONDS COMMAND...: repeat COMMAND until it succeeds, for at most that time.
-within() {
-    local tries=$(($1 * 20))
-    shift
-    until "$@"; do
-        ((tries-- > 0)) || return 1
-        sleep 0.05
-    done
-}
-
-# gone PID: succeed if the process does not exist or is a zombie.
-gone() { [[ ! -e /proc/$1 || $(cat "/proc/$1/stat" 2>/dev/null) == *') Z '* ]]; }
 
 # starts NAME ARGUMENT...: start a lockrun in the background. Its pid is in $started,
 # its messages go to $D/NAME.err.

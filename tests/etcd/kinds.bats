@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests --slots, --once-per and `lockctl acquire` on a real etcd.
-load ../cli/kinds
 load ../arbiter/arbiter
+load ../cli/kinds
 load etcd
 
 setup() {

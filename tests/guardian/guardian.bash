@@ -117,4 +117,3 @@ pause() {
     printf -v seconds '%d.%06d' $(($1 / 1000000)) $(($1 % 1000000))
     read -rt "$seconds" <>"$D/never" || :
 }
-random_us() { echo $((RANDOM * 32768 % $1 + RANDOM % 32)); }

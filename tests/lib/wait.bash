@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# Helpers that wait for a condition.
+
+# within SECONDS COMMAND...: repeat COMMAND until it succeeds, for at most that time.
+within() {
+    local tries=$(($1 * 20))
+    shift
+    until "$@"; do
+        ((tries-- > 0)) || return 1
+        sleep 0.05
+    done
+}
+
+# gone PID: succeed if the process does not exist or is a zombie.
+gone() { [[ ! -e /proc/$1 || $(cat "/proc/$1/stat" 2>/dev/null) == *') Z '* ]]; }
