@@ -24,7 +24,6 @@
 #include "arbiter/setup/enroll.h"
 #include "arbiter/setup/join.h"
 #include "arbiter/setup/resize.h"
-#include "arbiter/setup/revoke.h"
 #include "service/classes.h"
 
 static int fail(const struct hf_error *error)
@@ -152,8 +151,9 @@ static int run_command(struct arbiter_options *options,
                                  : arbiter_serve(options);
     if (strcmp(command, "enroll") == 0 && opts->operand_count == 2)
         err = arbiter_enroll(options, opts->operands[1], &error);
-    else if (strcmp(command, "revoke") == 0 && opts->operand_count == 2)
-        err = arbiter_revoke(options, opts->operands[1], &error);
+    else if (strcmp(command, "revoke") == 0)
+        err = hf_error_set(&error, HF_ERR_USAGE,
+                           "\"revoke\": replaced by \"lockctl host revoke\"");
     else if (strcmp(command, "bootstrap") == 0 && opts->operand_count >= 2)
         err = arbiter_bootstrap(options, opts->operands[1],
                                 (const char *const *)opts->operands + 2,
@@ -167,7 +167,7 @@ static int run_command(struct arbiter_options *options,
     else
         err = hf_error_set(&error, HF_ERR_USAGE,
                            "\"%.64s\": the commands are \"enroll HOST\", "
-                           "\"revoke HOST\", \"bootstrap NAME HOST...\", "
+                           "\"bootstrap NAME HOST...\", "
                            "\"join FILE\", \"add HOST\" and \"remove HOST\"",
                            command);
     return err ? fail(&error) : EXIT_SUCCESS;

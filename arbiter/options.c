@@ -19,7 +19,6 @@ static const char *const usages[] = {
     "[OPTION]...",
     "--check [OPTION]...",
     "enroll HOST [OPTION]...",
-    "revoke HOST [OPTION]...",
     "bootstrap NAME HOST HOST HOST [HOST HOST] [--dry-run]",
     "join FILE [--dry-run]",
     "add HOST [--dry-run]",
@@ -37,8 +36,8 @@ const struct hf_tool arbiter_tool = {
     .version = PACKAGE_VERSION,
     .summary = "Serve locks to many machines, or set up servers and hosts.",
     .intro = "Without a command, the arbiter runs as the lock server. enroll "
-             "makes the credentials of a client host, and revoke withdraws "
-             "them. bootstrap prepares a cluster of three or five servers, "
+             "makes the credentials of a client host. bootstrap prepares a "
+             " cluster of three or five servers, "
              "and join sets up one of those servers. add prints the join file "
              "for one more server, and remove takes a server out.",
     .manual = "arbiter(8)",

@@ -166,6 +166,6 @@ refused 69 beta jobs/report
 
 say 'An operator looks at it, and starts a new epoch.'
 operator epoch advance --dry-run
-operator epoch advance --why=restored --yes
+operator epoch advance --reason=restored --yes
 job beta
 say 'That token is higher than all before.'

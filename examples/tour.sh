@@ -84,7 +84,7 @@ say "(The job, pid $job, is gone.)"
 title '3. A paused job wakes up too late, and its write is refused.'
 start 'lockrun --key=report --ttl=5s -- sh slow-report'
 # Wait until the lock is recorded, so that lockrun is not stopped while it writes to the store.
-eventually lockctl held report >/dev/null
+eventually lockctl is-holder report >/dev/null
 run 0 "kill -STOP $locker $parent $job    # as if its machine froze"
 run 0 'lockrun --key=report -w 1m -- sh new-report 2>log'
 say '(The old lease has expired. The new job has written "new" with lockfence.)'

@@ -18,6 +18,7 @@ static const struct hf_field class_fields[] = {
     HF_CLASS_FIELDS,
     HF_CLASS_MEMBER("hold_min_ms", retired.hold_min_ms, I64),
     HF_CLASS_MEMBER("duplicate_window_ms", retired.duplicate_window_ms, I64),
+    HF_CLASS_MEMBER("has_hold_max", retired.has_hold_max, BOOL),
     HF_FIELD_END,
 };
 static const struct hf_field member_fields[] = {

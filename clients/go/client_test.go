@@ -66,7 +66,7 @@ func (f fixture) lockctl(arguments ...string) string {
 }
 
 // Lose ends all sessions, not only those that hold the key.
-func (f fixture) Lose(string) { f.lockctl("epoch", "advance", "--yes", "--now", "--why", "test") }
+func (f fixture) Lose(string) { f.lockctl("epoch", "advance", "--yes", "--now", "--reason=test") }
 
 func (f fixture) Outage() (end func()) {
 	expect(f.t, f.arbiter.Signal(syscall.SIGSTOP), nil)

@@ -22,7 +22,7 @@ struct lockaudit {
     const char *at;
     const char *since;
     const char *until;
-    struct hf_opt_pairs marks;
+    struct hf_opt_pairs labels;
     bool is_svg;
     const char *head;
     const char *cluster;

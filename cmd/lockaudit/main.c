@@ -70,7 +70,7 @@ static const struct hf_command commands[] = {
      .summary = "Show who held a key at a moment or over a period.",
      .intro = "With --at or without a time, the command answers for one "
               "moment, and exits with 0 if KEY was held, 1 if not, and 2 if "
-              "the history cannot tell. With --since, --until, --mark or "
+              "the history cannot tell. With --since, --until, --label or "
               "--svg, it draws who held and who waited over a period.",
      .details = "KEY may also be the path of a command that ran without "
                 "--key. For a period, the operand may be left out to draw "

@@ -146,7 +146,7 @@ static void widen(struct hf_time_range *used, int64_t first_ms, int64_t last_ms)
 
 /*
  * Choose the ends of the time axis. Without --since, the axis begins with the
- * first hold, wait or event given with --mark. Without --until, the axis ends
+ * first hold, wait or event given with --label. Without --until, the axis ends
  * with the last of those.
  */
 static void choose_axis(const struct lockaudit *audit,
@@ -161,8 +161,8 @@ static void choose_axis(const struct lockaudit *audit,
         if (span->kind != HF_SPAN_GAP)
             widen(&used, span->since_ms, span->until_ms);
     }
-    for (size_t i = 0; i < timeline->mark_count; i++)
-        widen(&used, timeline->marks[i].ms, timeline->marks[i].ms);
+    for (size_t i = 0; i < timeline->label_count; i++)
+        widen(&used, timeline->labels[i].ms, timeline->labels[i].ms);
     timeline->from_ms = spans->window.first_ms;
     timeline->until_ms = spans->window.last_ms;
     if (timeline->lane_count && !audit->since &&
@@ -181,9 +181,9 @@ static enum hf_err read_options(const struct lockaudit *audit,
     struct hf_time_range *window = &timeline->question.spans.window;
     struct hf_time_range range;
 
-    if (audit->is_json && (audit->is_svg || audit->marks.count))
+    if (audit->is_json && (audit->is_svg || audit->labels.count))
         return hf_error_set(error, HF_ERR_USAGE,
-                            "--svg and --mark cannot be used with --json");
+                            "--svg and --label cannot be used with --json");
     if (hf_time_range_parse(audit->now_ms, "--until",
                             audit->until ? audit->until : "now", window, error))
         return error->code;
@@ -194,21 +194,22 @@ static enum hf_err read_options(const struct lockaudit *audit,
     window->first_ms = range.first_ms;
     if (window->first_ms > window->last_ms)
         return hf_error_set(error, HF_ERR_USAGE, "--since is after --until");
-    for (size_t i = 0; i < audit->marks.count; i++) {
-        const char *pair = audit->marks.pairs[i];
+    for (size_t i = 0; i < audit->labels.count; i++) {
+        const char *pair = audit->labels.pairs[i];
         int size = (int)strcspn(pair, "=");
 
-        if (hf_time_range_parse(audit->now_ms, "--mark",
+        if (hf_time_range_parse(audit->now_ms, "--label",
                                 words_of("%.*s", size, pair).text, &range,
                                 error))
             return error->code;
         if (range.last_ms < window->first_ms ||
             range.first_ms > window->last_ms)
-            return hf_error_set(error, HF_ERR_USAGE,
-                                "--mark: %s is not between --since and --until",
-                                hf_local_time_print(range.first_ms).text);
-        timeline->marks[timeline->mark_count++] =
-            (struct timeline_mark){range.first_ms, pair + size + 1};
+            return hf_error_set(
+                error, HF_ERR_USAGE,
+                "--label: %s is not between --since and --until",
+                hf_local_time_print(range.first_ms).text);
+        timeline->labels[timeline->label_count++] =
+            (struct timeline_label){range.first_ms, pair + size + 1};
     }
     return HF_ERR_OK;
 }

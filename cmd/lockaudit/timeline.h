@@ -26,11 +26,11 @@ struct timeline {
     size_t lane_count;
     /* The lane of each span, by the span's index. Gaps have no lane. */
     uint16_t lane_of[HF_SPANS_MAX];
-    struct timeline_mark {
+    struct timeline_label {
         int64_t ms;
         const char *text;
-    } marks[HF_OPT_PAIRS_MAX];
-    size_t mark_count;
+    } labels[HF_OPT_PAIRS_MAX];
+    size_t label_count;
 };
 
 /* Return the position of a time on an axis, from 0 to `width`. */

@@ -102,7 +102,7 @@ static void add_span(const struct timeline *timeline,
 
 /*
  * Draw the background: the gaps in the history, the ticks of the axis, and the
- * events given with --mark. `bottom` is the y coordinate at which the rows of
+ * events given with --label. `bottom` is the y coordinate at which the rows of
  * holds and waits end.
  */
 static void add_background(const struct timeline *timeline, int bottom,
@@ -125,12 +125,12 @@ static void add_background(const struct timeline *timeline, int bottom,
         add_text(out, x_of(timeline, ms), TOP - BAR,
                  " text-anchor='middle' fill='#555'", label.text);
     }
-    for (size_t i = 0; i < timeline->mark_count; i++) {
-        int x = x_of(timeline, timeline->marks[i].ms);
+    for (size_t i = 0; i < timeline->label_count; i++) {
+        int x = x_of(timeline, timeline->labels[i].ms);
         int y = bottom + (int)i * BAR;
         bool is_left;
 
-        label = words_of("%s", timeline->marks[i].text);
+        label = words_of("%s", timeline->labels[i].text);
         is_left =
             x > WIDTH / 2 || (int)strlen(label.text) * LETTER < x - MARGIN;
         (void)hf_buf_printf(out,
@@ -154,7 +154,7 @@ void timeline_svg(const struct timeline *timeline, struct hf_buf *out)
         tops[lane] = bottom + (timeline_heading(timeline, lane) ? ROW : 0);
         bottom = tops[lane] + ROW;
     }
-    legend = bottom + (int)timeline->mark_count * BAR + MARGIN;
+    legend = bottom + (int)timeline->label_count * BAR + MARGIN;
     (void)hf_buf_printf(out,
                         "<svg xmlns='http://www.w3.org/2000/svg' "
                         "viewBox='0 0 %d %d' font-family='sans-serif' "

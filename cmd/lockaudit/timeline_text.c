@@ -111,13 +111,13 @@ static void add_axis(const struct timeline *timeline, int count,
     add_line("", labels, count, out);
 }
 
-static void add_marks(const struct timeline *timeline, int count,
-                      struct hf_buf *out)
+static void add_labels(const struct timeline *timeline, int count,
+                       struct hf_buf *out)
 {
-    for (size_t i = 0; i < timeline->mark_count; i++) {
-        struct phrase text = words_of("%s", timeline->marks[i].text);
+    for (size_t i = 0; i < timeline->label_count; i++) {
+        struct phrase text = words_of("%s", timeline->labels[i].text);
         int at =
-            LEFT + timeline_offset(timeline, timeline->marks[i].ms, count - 1);
+            LEFT + timeline_offset(timeline, timeline->labels[i].ms, count - 1);
         int width = 1 + (int)text_width(text.text);
 
         if (width <= at)
@@ -139,7 +139,7 @@ void timeline_text(const struct timeline *timeline, struct hf_buf *out)
         add_lane(timeline, lane, count, out);
     if (timeline->lane_count) {
         add_axis(timeline, count, out);
-        add_marks(timeline, count, out);
+        add_labels(timeline, count, out);
         (void)hf_buf_add_str(out,
                              "[## held  [== shared  ... waiting  ! failed  "
                              "X expired or forced  ??? no history\n");

@@ -150,12 +150,12 @@ static enum hf_err answer_for_moment(struct lockaudit *audit,
 enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
 {
     bool is_period =
-        audit->since || audit->until || audit->marks.count || audit->is_svg;
+        audit->since || audit->until || audit->labels.count || audit->is_svg;
 
     if (is_period && audit->at)
         return hf_error_set(error, HF_ERR_USAGE,
                             "--at asks about one moment, so it cannot be used "
-                            "with --since, --until, --mark or --svg");
+                            "with --since, --until, --label or --svg");
     if (is_period)
         return timeline_draw(audit, error);
     if (audit->opts.operand_count == 0)

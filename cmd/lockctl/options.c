@@ -57,7 +57,7 @@ static const struct hf_opt acquire_options[] = {
     HF_OPT_END,
 };
 
-static const struct hf_opt held_options[] = {
+static const struct hf_opt is_holder_options[] = {
     OPT(token, TEXT, .names = "token", .argument = "TOKEN", .excludes = "whose",
         .summary = "Ask about this token instead of this host.",
         .help = "Ask whether a job on any host holds the key with TOKEN. "
@@ -127,7 +127,8 @@ static const struct hf_opt freeze_options[] = {
                 "next occurrence of a time such as 18:30, or at a date such "
                 "as 2030-01-31T18:30. Times are local, unless Z or an offset "
                 "follows the date and time. Required.")
-    OPT(why, TEXT, .names = "why", .argument = "TEXT", .least = 1, .most = 200,
+    OPT(why, TEXT, .names = "reason", .argument = "TEXT", .least = 1,
+        .most = 200,
         .summary = "The reason, which refused jobs print. Required.",
         .help = "The reason for the freeze. Each job that is refused prints "
                 "it. Required.")
@@ -137,6 +138,7 @@ static const struct hf_opt freeze_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")
+    HF_OPT_REFUSED(NULL, "why", "replaced by --reason")
     HF_OPT_END,
 };
 
@@ -167,8 +169,16 @@ static const struct hf_opt classes_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt epoch_show_options[] = {
+    OPT(is_check, FLAG, .names = "check",
+        .summary = "Exit with 69 if the store is sealed.",
+        .help = "Exit with 69 if the store is sealed.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt advance_options[] = {
-    OPT(why, TEXT, .names = "why", .argument = "TEXT", .least = 1, .most = 200,
+    OPT(why, TEXT, .names = "reason", .argument = "TEXT", .least = 1,
+        .most = 200,
         .summary = "The reason for the new epoch. Required.",
         .help = "The reason for the new epoch, which is stored with it. "
                 "Required.")
@@ -193,6 +203,7 @@ static const struct hf_opt advance_options[] = {
                 "last epoch, or too few witnesses answer. Tokens can then "
                 "repeat, if the epoch was advanced after the snapshot was "
                 "taken.")
+    HF_OPT_REFUSED(NULL, "why", "replaced by --reason")
     HF_OPT_END,
 };
 
@@ -354,6 +365,13 @@ static const struct hf_opt enroll_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt revoke_options[] = {
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Show what would happen, and change nothing.",
+        .help = "Print what would happen, and change nothing.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt move_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Show what would move, and change nothing.",
@@ -370,10 +388,11 @@ static const struct hf_opt move_options[] = {
 };
 
 static const struct hf_opt watch_options[] = {
-    OPT(count, NUMBER, .names = "count", .letters = "c", .argument = "N",
+    OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N",
         .least = 1, .most = INT64_MAX,
         .summary = "Exit after N changes.",
         .help = "Exit after N changes.")
+    HF_OPT_REFUSED("c", NULL, "replaced by -n")
     HF_OPT_END,
 };
 
@@ -463,6 +482,11 @@ static const struct hf_opt ls_options[] = {
                 "operand is one key, as for show. A waiter that is dead or "
                 "lapsed is skipped when its turn comes. To take a job out of "
                 "the queue, send SIGTERM to its PID.")
+    OPT(lists_freezes, FLAG, .names = "frozen", .excludes = "view",
+        .summary = "List the freezes instead.",
+        .help = "List what is frozen, by whom, why and until when, instead "
+                "of the holders. The list has all freezes that have not "
+                "ended, and takes no PREFIX.")
     OPT(is_live, FLAG, .names = "live", .excludes = "view",
         .summary = "Keep the list up to date on the screen, like top.",
         .help = "Show the list on the full screen and keep it up to date, "
@@ -472,7 +496,7 @@ static const struct hf_opt ls_options[] = {
     OPT(is_batch, FLAG, .names = "batch", .letters = "b",
         .help = "With --live, print the list again and again as plain text, "
                 "instead of using the full screen.")
-    OPT(count, NUMBER, .names = "count", .letters = "c", .argument = "N",
+    OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N",
         .least = 1, .most = INT64_MAX,
         .help = "With --live and --batch, exit after printing the list N "
                 "times.")
@@ -485,6 +509,7 @@ static const struct hf_opt ls_options[] = {
         .summary = "Sort by key, age, waiting or lease.",
         .help = "Sort by key (the default), age (oldest first), waiting "
                 "(longest queue first) or lease (next to expire first).")
+    HF_OPT_REFUSED("c", NULL, "replaced by -n")
     HF_OPT_END,
 };
 /* clang-format on */
@@ -510,6 +535,13 @@ static const struct hf_command commands[] = {
     {.name = NULL},
 };
 
+static const struct hf_retired_command retired_commands[] = {
+    {"held", "is-holder"},
+    {"freezes", "ls --frozen"},
+    {"cluster status", "epoch show --check"},
+    {NULL, NULL},
+};
+
 static const char *const usages[] = {"[OPTION]... COMMAND [OPERAND]...", NULL};
 
 static const enum hf_err errors[] = {
@@ -522,11 +554,11 @@ static const struct hf_exit exits[] = {
     {1, "Nothing was changed, because the token does not match a current "
         "hold, the force-release request is not open, there is no such "
         "freeze or job, somebody else advanced the epoch at the same time, "
-        "or the cluster is not empty. For held: the key is not held by this "
-        "host, or not with that token. For jobs --check: there is something "
-        "to report. For report risk: a waiver is overdue. For doctor: a "
-        "check gave a warning."},
-    {2, "For held: the answer is unknown. For doctor: a check failed."},
+        "or the cluster is not empty. For is-holder: the key is not held by "
+        "this host, or not with that token. For jobs --check: there is "
+        "something to report. For report risk: a waiver is overdue. For "
+        "doctor: a check gave a warning."},
+    {2, "For is-holder: the answer is unknown. For doctor: a check failed."},
     {75, "Nothing was changed. For acquire: the key is taken. For release: "
          "the job is still running. For cluster restore: the cluster is "
          "still running."},
@@ -541,6 +573,7 @@ const struct hf_tool lockctl_tool = {
     .usages = usages,
     .options = common_options,
     .commands = commands,
+    .retired_commands = retired_commands,
     .completer = "lockctl complete",
     .errors = errors,
     .exits = exits,

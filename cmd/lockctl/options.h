@@ -46,6 +46,7 @@ struct lockctl_options {
     bool is_batch;
     bool is_live;
     bool lists_waiters;
+    bool lists_freezes;
     bool is_all;
     bool is_rebuilt;
     struct hf_opt_number above;

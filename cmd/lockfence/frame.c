@@ -12,7 +12,7 @@
 #include "base/sys.h"
 
 /*
- * The limit for buffered output. It is enough for the SQL of `pg plan`, for
+ * The limit for buffered output. It is enough for the SQL of `pg init`, for
  * lists of tables, and for the longest line that `filter` passes on.
  */
 enum { OUT_BYTES_MAX = 4 << 20 };

@@ -160,14 +160,30 @@ static const struct hf_opt s3_show_rows[] = {
 static const char *const pg_isolations[] = {"read-committed", "repeatable-read",
                                             "serializable", NULL};
 
-static const struct hf_opt pg_plan_rows[] = {
-#include "cmd/lockfence/pg/guard.def"
-    HF_OPT_END,
-};
-
 static const struct hf_opt pg_init_rows[] = {
 #include "cmd/lockfence/pg/connection.def"
-#include "cmd/lockfence/pg/guard.def"
+    HF_OPT_HEADING("Guard")
+    OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY",
+        .least = 1,
+        .summary = "The key that guards the tables (default: LOCK_KEY).",
+        .help = "The key whose holder may write to the tables (default: "
+                "LOCK_KEY).")
+    OPT(strict, FLAG, .names = "strict",
+        .help = "Accept only one transaction for each grant of the lock: also "
+                "refuse a token that equals the mark.")
+    OPT(pg.writer, TEXT, .names = "writer", .argument = "ROLE", .least = 1,
+        .help = "Allow ROLE to call the function holdfast.guard, and to claim "
+                "any key. Roles that only write to guarded tables do not need "
+                "this.")
+    OPT(pg.published, FLAG, .names = "published",
+        .help = "Install the guard even though a publication FOR ALL TABLES "
+                "will replicate the guard's own tables. First run pg init "
+                "without tables at each subscriber, or replication to that "
+                "subscriber will stop.")
+    OPT(pg.dry_run, FLAG, .letters = "n", .names = "dry-run",
+        .summary = "Print the SQL instead of running it.",
+        .help = "Print the SQL, and do not connect to the database. Review "
+                "the output, or run it with psql -f.")
     HF_OPT_END,
 };
 
@@ -265,6 +281,11 @@ static const struct hf_command commands[] = {
     {.name = NULL},
 };
 
+static const struct hf_retired_command retired_commands[] = {
+    {"pg plan", "pg init --dry-run"},
+    {NULL, NULL},
+};
+
 static const char *const usages[] = {"COMMAND [OPTION]... [OPERAND]...", NULL};
 
 /*
@@ -299,6 +320,7 @@ const struct hf_tool lockfence_tool = {
     .usages = usages,
     .options = common_rows,
     .commands = commands,
+    .retired_commands = retired_commands,
     .exit_intro =
         "For file write, pg init, pg write, pg bump, s3 put and s3 guard, any "
         "status other than 0 and 86 means that no data was changed. The status "

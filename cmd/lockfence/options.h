@@ -59,6 +59,7 @@ struct lockfence_options {
         const char *dsn;
         const char *writer;
         bool published;
+        bool dry_run;
         struct hf_opt_word isolation; /* an enum hf_pg_isolation */
         const char *file;
         const char *command;

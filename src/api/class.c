@@ -45,6 +45,8 @@ const char *hf_class_retired_field(const struct hf_class *class)
         return "hold_min";
     if (class->retired.duplicate_window_ms && !is_built_in)
         return "duplicate_window";
+    if (class->retired.has_hold_max)
+        return "hold_max";
     return NULL;
 }
 
@@ -56,10 +58,12 @@ enum hf_err hf_class_check_retired(const struct hf_class *class,
     if (!field)
         return HF_ERR_OK;
     return hf_error_set(error, HF_ERR_CONFIG,
-                        "class %s has the field %s, which once_per has "
+                        "class %s has the field %s, which %s has "
                         "replaced; change %s.yaml (see holdfast-class(5)), and "
                         "on an arbiter run lockctl policy apply",
-                        class->name, field, class->name);
+                        class->name, field,
+                        strcmp(field, "hold_max") == 0 ? "max_run" : "once_per",
+                        class->name);
 }
 
 /*

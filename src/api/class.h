@@ -63,6 +63,9 @@ struct hf_class {
     struct {
         int64_t hold_min_ms;
         int64_t duplicate_window_ms;
+        /* A file has max_run under its old name. In stored policies and in the
+         * protocol, that limit is still called hold_max_ms. */
+        bool has_hold_max;
     } retired;
     /* How many jobs may run at once under one key, or 0 if the class has no
      * slots. If the class has slots, a job does not lock KEY itself, but one of

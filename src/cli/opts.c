@@ -316,6 +316,16 @@ static enum hf_err no_such_command(struct parser *parser, const char *typed)
     const char *between = parser->group ? " " : "";
     struct hf_spelling spelling;
     struct hf_opt_name word = {"", 0};
+    const struct hf_retired_command *retired = parser->tool->retired_commands;
+    char name[128];
+
+    snprintf(name, sizeof(name), "%s%s%.64s", group, between, typed);
+    for (; retired && retired->name; retired++) {
+        if (strcmp(retired->name, name) == 0)
+            return hf_error_set(parser->error, HF_ERR_USAGE,
+                                "\"%s\": replaced by \"%s %s\"", name,
+                                parser->tool->name, retired->successor);
+    }
 
     hf_spelling_begin(&spelling, typed);
     for (const struct hf_command *c = parser->tool->commands; c->name; c++) {
@@ -333,13 +343,13 @@ static enum hf_err no_such_command(struct parser *parser, const char *typed)
     }
     if (spelling.best)
         return hf_error_set(parser->error, HF_ERR_USAGE,
-                            "\"%s%s%.64s\": no such command (did you mean "
+                            "\"%s\": no such command (did you mean "
                             "\"%s%s%.*s\"?)",
-                            group, between, typed, group, between,
-                            (int)spelling.best_size, spelling.best);
+                            name, group, between, (int)spelling.best_size,
+                            spelling.best);
     return hf_error_set(parser->error, HF_ERR_USAGE,
-                        "\"%s%s%.64s\": no such command (%s --help lists them)",
-                        group, between, typed, parser->tool->name);
+                        "\"%s\": no such command (%s --help lists them)", name,
+                        parser->tool->name);
 }
 
 /* Handles the first or the second word of a command's name. */

@@ -110,7 +110,7 @@ enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error)
         return HF_ERR_OK;
     return hf_error_set(
         error, HF_ERR_FROZEN,
-        "%.200s is frozen until %s by %s: %s; see lockctl freezes",
+        "%.200s is frozen until %s by %s: %s; see lockctl ls --frozen",
         op->request->key, hf_utc_print_ms(freeze->until_wall_ms, 0).text,
         freeze->by, freeze->why);
 }

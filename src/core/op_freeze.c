@@ -94,8 +94,9 @@ static void start_again(struct hf_op *op)
     if (++op->u.freeze.retries <= RETRIES_MAX)
         freeze_start(op);
     else
-        hf_op_fail(op, HF_ERR_UNAVAILABLE,
-                   "the store did not confirm the change; see lockctl freezes");
+        hf_op_fail(
+            op, HF_ERR_UNAVAILABLE,
+            "the store did not confirm the change; see lockctl ls --frozen");
 }
 
 /*

@@ -126,7 +126,7 @@ static enum hf_err report_failure(struct hf_pg *pg, const PGresult *result,
     if (is_not_installed(state, text))
         return hf_error_set(error, HF_ERR_UNFENCED,
                             "database %s has no guard (lockfence pg init "
-                            "installs it, lockfence pg plan shows it)",
+                            "installs it, and with --dry-run shows it)",
                             PQdb(pg->conn));
     if (strcmp(state, "42501") == 0 && strstr(text, "schema holdfast"))
         return hf_error_set(error, HF_ERR_DENIED,

@@ -397,6 +397,8 @@ static bool note_retired(struct hf_class *class, const char *name)
         class->retired.hold_min_ms = 1;
     else if (strcmp(name, "duplicate_window") == 0)
         class->retired.duplicate_window_ms = 1;
+    else if (strcmp(name, "hold_max") == 0)
+        class->retired.has_hold_max = true;
     else
         return false;
     return true;

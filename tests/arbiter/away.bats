@@ -49,7 +49,7 @@ teardown() { lockrun_teardown; }
 
 @test "quorum_loss: a job of an open class is ended if the arbiter says that its lock is gone" {
     holds a t/n/k --class=open --ttl=9s
-    lockctl epoch advance --yes --now --why test
+    lockctl epoch advance --yes --now --reason test
     ended "$started"
     [ "$status" = 79 ]
 }

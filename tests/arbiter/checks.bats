@@ -107,7 +107,7 @@ as_web1() {
 @test "an advance of the epoch is reported as a seal, without advice to restore" {
     arbiter_start
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
-    lockctl epoch advance --store="unix:$socket" --yes --why=test 3>&- &
+    lockctl epoch advance --store="unix:$socket" --yes --reason=test 3>&- &
     pids+=("$!")
     reported failure seal 'if lockctl epoch advance is running, wait'
     lacks doctor '[Rr]estore'

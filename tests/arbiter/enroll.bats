@@ -79,11 +79,11 @@ from() {
     [[ $status = 78 && $output == *'credentials replaces ca'* ]]
 }
 
-@test "lockctl held --token works on an enrolled host" {
+@test "lockctl is-holder --token works on an enrolled host" {
     https_start
     enroll web1 "$port"
     HOLDFAST_CONFIG=$D/web1.yaml lockrun -n --key=a/b/c -- \
-        sh -c 'lockctl held "$LOCK_KEY" --token="$LOCK_TOKEN"'
+        sh -c 'lockctl is-holder "$LOCK_KEY" --token="$LOCK_TOKEN"'
 }
 
 @test "the arbiter refuses clients without a certificate of its CA" {

@@ -46,7 +46,7 @@ forged() {
     api mallory locks/t/remote -d "$(forged $$)" | grep token
     exits 75 'on mallory since' on web1 lockrun -n --nested=join --key=t/remote -- touch ran
     exits 75 'on mallory since' lockrun -n --nested=join --key=t/remote -- touch ran
-    exits 1 'not held' on web1 lockctl held t/remote
+    exits 1 'not held' on web1 lockctl is-holder t/remote
     setpriv --reuid nobody curl -sS --unix-socket "$socket" http://a/v1/locks/t/local \
         -d "$(forged $$)" | grep token
     exits 75 nobody lockrun -n --nested=join --key=t/local -- touch ran
@@ -154,7 +154,7 @@ on_machine() {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     echo 'quota: {rate: 1}' >classes/slow.yaml
     hosts_start mallory
-    lockctl freeze evil/ --until 1h --why abuse
+    lockctl freeze evil/ --until 1h --reason abuse
     api mallory not-started/evil/x/k -d '{"status":127}' | grep -F '"code":"frozen"'
     # curl sends 40 requests on one connection, far faster than the quota of one per second.
     api mallory 'not-started/t/n/[1-40]' -d '{"class":"slow","status":127}' >answers

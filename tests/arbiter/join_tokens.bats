@@ -24,7 +24,7 @@ teardown() {
 serve() { arbiter_run --config=arbiter.yaml "$@"; }
 token() { lockctl join-token create "$@"; }
 by_hand() { arbiter enroll "$1" --config=arbiter.yaml; }
-revoke() { arbiter revoke "$1" --config=arbiter.yaml; }
+revoke() { lockctl host revoke "$1" --store="unix:$socket"; }
 replacing() { token --replace --names="$1"; }
 token_id() { lockctl join-token ls --json | member id; }
 stranger() { curl -sk -o body -w '%{http_code}' "https://localhost:$port$1" "${@:2}"; }

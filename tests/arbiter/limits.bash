@@ -37,7 +37,7 @@ freeze_scene() {
     lockrun --key=t/n/k -w 10m -- touch "$D/ran" 3>&- &
     waiter=$! pids+=($!)
     within 60 has_waiters t/n/k 1
-    lockctl freeze t/n --until=1h --why='new disks' "$@"
+    lockctl freeze t/n --until=1h --reason='new disks' "$@"
     exits 87 ': new disks;' lockrun --key=t/n/k --skip -- true
     exits 87 'is frozen until 2' lockrun --key=t/n/other -s -w 0.2 -- true
     lockrun --key=t/next -- true

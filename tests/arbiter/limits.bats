@@ -15,7 +15,7 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 @test "one machine obeys a freeze, and refuses a class with a quota" {
     alone
     freeze_scene
-    lockctl freeze --all-keys --until=1h --why=reboot
+    lockctl freeze --all-keys --until=1h --reason=reboot
     exits 87 "by $(id -un): reboot" lockrun -- true
     exits 0 'frozen   until' lockrun --dry-run -- true
     exits 78 'only an arbiter enforces' lockrun --class=few -- true
@@ -27,11 +27,11 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     freeze_scene
     lockrun --class=open --key=t/n/k -- true
     [ -n "$(ls "$D/rules")" ]
-    lockctl freeze t/ --until=1h --why=upgrade
+    lockctl freeze t/ --until=1h --reason=upgrade
     logged 'freeze: prefix=t/ by=unix:'
     arbiter_stop KILL || :
     arbiter_start
-    lockctl epoch advance --yes --now --why=test
+    lockctl epoch advance --yes --now --reason=test
     answers 423 POST /v1/locks/t/n/k '{}'
     exits 87 upgrade lockrun --class=open --key=t/n/k -- true
     # A job of the class "open" may run without a lock while no arbiter answers, but only if
@@ -45,17 +45,18 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 @test "a freeze ends by itself, and the job that waits starts no sooner" {
     alone
     local until started
-    within 60 lockctl freeze t/ --until=2s --why=short --json >"$D/freeze"
+    within 60 lockctl freeze t/ --until=2s --reason=short --json >"$D/freeze"
     until=$(grep -oP '"until":"\K[^"]*' "$D/freeze")
     started=$(lockrun --key=t/n/k -w 10m -- date +%s)
     ((started >= $(date -d "$until" +%s)))
-    exits 0 'nothing is frozen' lockctl freezes
+    exits 0 'nothing is frozen' lockctl ls --frozen
+    exits 64 'leave out PREFIX' lockctl ls --frozen t/
     exits 1 'there is no freeze of t/' lockctl thaw t/
 }
 
 @test "a freeze covers the slots of a key, and a job may wait for one" {
     arbiter_start
-    lockctl freeze t/n/k --until=1h --why=repair
+    lockctl freeze t/n/k --until=1h --reason=repair
     exits 87 repair lockrun --key=t/n/k --slots=2 -- true
     exits 87 repair lockctl acquire --pid=$$ t/n/k
     lockrun --key=t/n/k --slots=2 -w 10m -- true 3>&- &
@@ -69,21 +70,21 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     alone
     export TZ=UTC
     local day=$(date -d '+9 days' +%F) clock=$(date -d '-2 hours' +%R) bad
-    exits 0 "until ${day}T16:30:00" lockctl freeze -n t/ --why=x --until="${day}T18:30+02:00"
-    TZ=XYZ-3 exits 0 "${day}T15:30:00" lockctl freeze -n t/ --why=x --until="$day 18:30" --json
-    exits 0 "T$clock:00" lockctl freeze -n t/ --why=x --until="$clock"
+    exits 0 "until ${day}T16:30:00" lockctl freeze -n t/ --reason=x --until="${day}T18:30+02:00"
+    TZ=XYZ-3 exits 0 "${day}T15:30:00" lockctl freeze -n t/ --reason=x --until="$day 18:30" --json
+    exits 0 "T$clock:00" lockctl freeze -n t/ --reason=x --until="$clock"
     for bad in 18 soon 25:00 2030-02-30T10:00 2020-01-01T10:00 400d forever; do
-        exits 64 '' lockctl freeze t/ --why=x --until=$bad
+        exits 64 '' lockctl freeze t/ --reason=x --until=$bad
     done
-    exits 64 'needs --until and --why' lockctl freeze t/ --until=1h
-    exits 64 --all-keys lockctl freeze '' --until=1h --why=x
-    exits 64 'write shop/' lockctl freeze shop --until=1h --why=x
-    exits 0 '"freezes":[]' lockctl freezes --json
-    lockctl freeze t/ --until=2h --why=first
-    lockctl freeze t/ --until=1h --why=$'second\e[2J'
+    exits 64 'needs --until and --reason' lockctl freeze t/ --until=1h
+    exits 64 --all-keys lockctl freeze '' --until=1h --reason=x
+    exits 64 'write shop/' lockctl freeze shop --until=1h --reason=x
+    exits 0 '"freezes":[]' lockctl ls --frozen --json
+    lockctl freeze t/ --until=2h --reason=first
+    lockctl freeze t/ --until=1h --reason=$'second\e[2J'
     lockctl thaw -n t/
     exits 87 second lockrun --key=t/k -- true
-    [[ $output$(lockctl freezes; lockctl show t/k; lockrun --dry-run --key=t/k true) != *$'\e'* ]]
+    [[ $output$(lockctl ls --frozen; lockctl show t/k; lockrun --dry-run --key=t/k true) != *$'\e'* ]]
 }
 
 @test "only operators freeze, and strangers see neither freeze nor quota of reserved keys" {
@@ -95,13 +96,13 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     echo 'persons: {alice: [unix:daemon]}' >"$D/arbiter.yaml"
     arbiter_start --config="$D/arbiter.yaml"
     lockrun --class=pay --key=pay/eu/k -- lockrun --class=pay --key=t/n/pay -- true
-    exits 77 'operators of class pay' as nobody lockctl freeze pay/eu/ --until=1h --why=x
-    exits 77 'operators of class tax' as daemon lockctl freeze pay/ --until=1h --why=x
-    exits 77 'operators of class' as daemon lockctl freeze t/ --until=1h --why=x
-    as daemon lockctl freeze pay/eu/ --until=1h --why=audit
+    exits 77 'operators of class pay' as nobody lockctl freeze pay/eu/ --until=1h --reason=x
+    exits 77 'operators of class tax' as daemon lockctl freeze pay/ --until=1h --reason=x
+    exits 77 'operators of class' as daemon lockctl freeze t/ --until=1h --reason=x
+    as daemon lockctl freeze pay/eu/ --until=1h --reason=audit
     exits 77 'operators of class pay' as nobody lockctl thaw pay/eu/
     exits 87 'by alice: audit' lockrun --class=pay --key=pay/eu/k -- true
-    exits 0 '"freezes":[]' as nobody lockctl freezes --json
+    exits 0 '"freezes":[]' as nobody lockctl ls --frozen --json
     exits 0 pay/eu/ as daemon lockctl quota
     exits 0 NAMESPACE as nobody lockctl quota
     [[ $output != *pay/eu* && $output != *t/n* ]]
@@ -113,10 +114,10 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     echo '{reserves: [pay/*], operators: [unix:daemon]}' >"$D/classes/pay.yaml"
     arbiter_start
     local n=100 long=$(printf %0200d 0)
-    while as daemon lockctl freeze pay/$n/ --until=1h --why="$long"; do ((++n < 999)); done
-    exits 64 'too many freezes' as daemon lockctl freeze pay/$n/ --until=1h --why="$long"
-    lockctl freeze all/of/the/shop/ --until=1h --why="$long"
-    lockctl freeze --all-keys --until=1h --why="$long"
+    while as daemon lockctl freeze pay/$n/ --until=1h --reason="$long"; do ((++n < 999)); done
+    exits 64 'too many freezes' as daemon lockctl freeze pay/$n/ --until=1h --reason="$long"
+    lockctl freeze all/of/the/shop/ --until=1h --reason="$long"
+    lockctl freeze --all-keys --until=1h --reason="$long"
     as daemon lockctl thaw pay/100/
 }
 

@@ -109,7 +109,7 @@ idle_end() {
     [ "$(grants show a/b/shared)" = 550 ]
     lockctl ls --live --batch --count=1 >/dev/null
     lockaudit who a/b/k99 --at now
-    run lockctl epoch advance --why=test --dry-run
+    run lockctl epoch advance --reason=test --dry-run
     [[ $output == *'ends 1100 holds'* ]]
     ask GET /v1/epoch | grep -E '"longest_lease_ms":(5[0-9]{5}|600000),'
 }

@@ -41,9 +41,9 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     run lockrun --key m/retired -- false
     lockctl forget m/retired
     lockrun --key m/missing -- "$D/none" || lockctl forget m/missing
-    lockctl freeze cold/ --until 1h --why '<em>moving'
+    lockctl freeze cold/ --until 1h --reason '<em>moving'
     run lockrun --class pay --key pay/secret --expect-every 1h -- false
-    lockctl freeze pay/secret --until 1h --why secret
+    lockctl freeze pay/secret --until 1h --reason secret
     within 60 eval 'lockctl jobs --check | grep z/removed'
     within 30 eval 'ask GET /metrics | grep key=.reserved-'
     lockctl jobs # waits until the trail has the runs

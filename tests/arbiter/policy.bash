@@ -41,5 +41,5 @@ tls_start() {
     arbiter_run --listen="unix:$socket,https:127.0.0.1:$port" "${tls[@]}" "$@"
 }
 
-revoke() { arbiter revoke "$@" --listen="unix:$socket"; }
+revoke() { lockctl host revoke "$@" --store="unix:$socket"; }
 has_metric() { ask GET /metrics | grep -xF "$1"; }

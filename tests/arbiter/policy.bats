@@ -17,15 +17,15 @@ teardown() { arbiter_teardown; }
 serve() { tls_start --store="sqlite:$D/lock.db" --classes="$D/classes" --config="$D/arbiter.yaml"; }
 
 @test "apply shows the difference, and a bad file changes nothing" {
-    echo 'hold_max: 1h' | tee classes/old.yaml >classes/pay.yaml
+    echo 'max_run: 1h' | tee classes/old.yaml >classes/pay.yaml
     arbiter_start --config=arbiter.yaml
     exits 0 'policy 1 is the same' lockctl policy apply
     rm classes/old.yaml
-    echo '{hold_max: 2h, key: t/n/pay}' >classes/pay.yaml
+    echo '{max_run: 2h, key: t/n/pay}' >classes/pay.yaml
     echo 'reserves: [tax/*]' >classes/tax.yaml
     echo 'persons: {alice: [unix:daemon]}' >arbiter.yaml
     exits 0 'policy 2 would have' lockctl policy apply --dry-run
-    [[ $(xargs <<<"$output") == *'class old - present absent class pay hold_max 1h 2h '* ]]
+    [[ $(xargs <<<"$output") == *'class old - present absent class pay max_run 1h 2h '* ]]
     [[ $(xargs <<<"$output") == *'identity unix:daemon person (none) alice'* ]]
     [[ $output == *'with another key, a new job of class pay may start beside'* ]]
 
@@ -51,7 +51,7 @@ serve() { tls_start --store="sqlite:$D/lock.db" --classes="$D/classes" --config=
     fields() { lockctl class show --json "$@" | grep -o '"fields".*'; }
     cat >classes/all.yaml <<'END'
 {ttl: {min: 6s, default: 7s, max: 8s}, mode: exclusive, wait: {default: 1s, max: 2s},
- hold_max: 3h, slots: 5, one_per_host: true, key: t/n/all, scope: fleet,
+ max_run: 3h, slots: 5, one_per_host: true, key: t/n/all, scope: fleet,
  allow: [cert:a], reserves: [t/*], operators: [cert:b], purpose: correctness,
  waiver: {owner: c, expires: 2099-01-01, why: d}, quorum_loss: open, tier: entity,
  quota: {holds: 6, waiters: 7, rate: 8}}
@@ -153,7 +153,7 @@ END
     grep t/n/open body
     lacks body pay/n/k
     answers 200 PUT /v1/expected/pay/n/k '{"class":"pay","every_ms":1000}'
-    lockctl --store="unix:$socket" freeze pay/n/k --until 1h --why test
+    lockctl --store="unix:$socket" freeze pay/n/k --until 1h --reason test
     lockctl --store="unix:$socket" jobs
     for path in trail 'trail?last=1' jobs force freezes; do
         [ "$(http "/v1/$path")" = 200 ]

@@ -115,7 +115,7 @@ assert json.load(sys.stdin)["level"] == "warning"'
 @test "doctor reports that the host was revoked" {
     https_start lock.db "unix:$socket"
     arbiter enroll web1 "${own[@]}" --address="localhost:$port"
-    arbiter revoke web1 --listen="unix:$socket"
+    lockctl host revoke web1 --store="unix:$socket"
     HOLDFAST_CONFIG=$D/web1.yaml ends 2 revoked lockctl doctor
     [[ $output != *'{'* ]]
 }

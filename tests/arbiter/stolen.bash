@@ -180,6 +180,7 @@ what_is_left() {
     exits 0 'holds and waits: 0' revoke web1 --dry-run
     [[ $output != *spelling* ]]
     exits 0 'would be revoked' revoke web3 --dry-run
+    exits 0 '"dry_run":true,"holds_and_waits":1}' revoke web3 --dry-run --json
     thief 200 GET locks
     exits 0 'holds and waits: 1' revoke web3
     thief 403 GET locks

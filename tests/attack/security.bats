@@ -104,7 +104,7 @@ END
     [ "$status" = 127 ]
     echo "$output" >>all
     for words in "$evil" "show $evil" "ls $evil" "class show $evil" \
-        "class lint /$evil" "release $evil --token $evil" "epoch advance --why $evil -n"; do
+        "class lint /$evil" "release $evil --token $evil" "epoch advance --reason $evil -n"; do
         runs lockctl $words
         echo "$output" >>all
     done
@@ -167,7 +167,7 @@ END
     [ "$token" -gt 1 ]
     runs as_nobody lockctl release t/n/k --token "$token"
     [ "$status" = 77 ]
-    runs as_nobody lockctl epoch advance --why mine --now --yes
+    runs as_nobody lockctl epoch advance --reason mine --now --yes
     [ "$status" = 77 ]
     runs as_nobody env LOCK_KEY=t/n/k LOCK_TOKEN="$token" \
         LOCK_SESSION="$(printf '%s' "$before" | sed 's/.*"session":"\([0-9a-f]*\)".*/\1/')" \

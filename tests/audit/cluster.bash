@@ -10,7 +10,7 @@ serve() {
     STATE_DIRECTORY=$D/state arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes" "$@"
 }
 begin() { cluster c; serve "$@"; first_epoch; }
-advance() { lockctl epoch advance --why test --yes --now; }
+advance() { lockctl epoch advance --reason test --yes --now; }
 
 take() { token=$(answers 201 POST "/v1/locks/$1" "{\"ttl_ms\":600000${2:+,$2}}" | member token); [ -n "$token" ]; }
 release() { answers 204 DELETE "/v1/locks/$1?token=$token"; }

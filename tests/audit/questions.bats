@@ -220,7 +220,7 @@ on_a_store() {
     story '01:00 watching' '01:30 granted 1' '02:00 queued 2 token=0' '03:00 ended 1' \
         '03:00 granted 2 since_ms=03:00' '04:00 released 2 since_ms=03:00' '05:00 checkpoint'
     window=(--since 2020-06-01 --until 2020-06-01T04:30)
-    lockaudit who t/ "${window[@]}" --mark 2020-06-01T03:30=refused >text
+    lockaudit who t/ "${window[@]}" --label 2020-06-01T03:30=refused >text
     diff - text <<'END'
 2020-06-01 00:00:00 +0000 to 2020-06-01 04:30:59 +0000
 t/n/k
@@ -233,7 +233,7 @@ t/n/k
 the history reaches back only to 2020-06-01 01:00:00 +0000
 END
     story '01:00 watching' $'01:30 granted 1 program=<script>&\e\xef\xbf\xbf'
-    lockaudit who "${window[@]}" --svg --mark $'2020-06-01T03:30=<\xff' >svg
+    lockaudit who "${window[@]}" --svg --label $'2020-06-01T03:30=<\xff' >svg
     python3 -c 'import xml.dom.minidom as x; x.parse("svg")'
     grep -F '&#60;script&#62;&#38;\x1b' svg
 }

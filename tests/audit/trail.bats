@@ -440,7 +440,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     begin --trail-size=1
     as nobody lockrun --key=t/n/k -- sh -c 'until lockctl ls --waiting t/n/k | grep -q next; do sleep 0.1; done
         exit 3' 3>&- &
-    within 60 lockctl held t/n/k
+    within 60 lockctl is-holder t/n/k
     lockrun --key=t/n/k --wait=10m --note=next -- true
     cycles 32 3000
     within 60 prints crowded-out lockaudit export t/n/k
@@ -459,7 +459,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     mkfifo "$D/end"
     lockrun --key=t/n/k -- sh -c "cat $D/end; exit 3" 3>&- &
     job=$!
-    within 60 lockctl held t/n/k
+    within 60 lockctl is-holder t/n/k
     for leader in 0 1 2; do
         [ "$(etcd_metric "$(cut -d, -f$((leader + 1)) <<<"$etcd_urls")" etcd_server_is_leader)" != 1 ] || break
     done
@@ -757,9 +757,9 @@ open(sys.argv[1], "wb").write(data)' "$trail"
 
 @test "freezes, changes of the policy and revocations are in the trail" {
     begin
-    lockctl freeze t/ --until=1h --why='the migration'
+    lockctl freeze t/ --until=1h --reason='the migration'
     lockctl thaw t/
-    echo 'hold_max: 1h' >"$D/classes/later.yaml"
+    echo 'max_run: 1h' >"$D/classes/later.yaml"
     lockctl policy apply
     answers 200 POST /v1/revocations '{"identity":"cert:web1"}'
     settle
@@ -887,7 +887,7 @@ assert len(holds) == 6001 and holds["t/n/k"] == 1'
     lockrun --key=t/n/long -- cat "$D/end" 3>&- &
     job=$!
     pids+=($job)
-    within 60 lockctl held t/n/long
+    within 60 lockctl is-holder t/n/long
     during=$(now)
     cycles 32 $grants
     within 600 lockaudit who t/n/long

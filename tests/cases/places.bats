@@ -109,7 +109,7 @@ with sqlite3.connect("place/other.db") as db:
     for file in users other.db noise; do
         for words in 'lockrun --key k -- touch ran' 'lockrun -n --skip -- touch ran' \
             'lockrun --dry-run -- true' 'lockctl ls' 'lockctl show k' \
-            'lockctl release k --token 5' 'lockctl epoch advance --yes --now --why x'; do
+            'lockctl release k --token 5' 'lockctl epoch advance --yes --now --reason x'; do
             tool=${words%% *}
             # shellcheck disable=SC2086
             HOLDFAST_STORE=$D/place/$file runs $words
@@ -147,7 +147,7 @@ with sqlite3.connect("place/other.db") as db:
     mkdir place
     echo 'a page to read on' >place/book.mark
     for words in 'lockrun --key k -- touch ran' 'lockrun --dry-run -- true' \
-        'lockctl release k --token 5' 'lockctl epoch advance --yes --now --why x'; do
+        'lockctl release k --token 5' 'lockctl epoch advance --yes --now --reason x'; do
         # shellcheck disable=SC2086
         HOLDFAST_STORE=$D/place/book runs $words
         [ "$status" = 69 ] || { echo "$words: $status $output"; false; }

@@ -194,7 +194,7 @@ starts_unit() {
     appears copies
     starts_unit units/scheduler.service 3>&- &
     within 20 says '"waiting":1,' lockctl show services/scheduler --json
-    lockctl held services/scheduler
+    lockctl is-holder services/scheduler
     [ "$(wc -l <copies)" = 1 ]
     rm work.scheduler
     wait "$!"

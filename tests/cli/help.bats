@@ -9,7 +9,7 @@ invocations() {
         echo "$program"
         "$program" --dump=mdoc | sed -n "/^\.It Cm /{s/ Ar .*//; s/^\.It Cm/$program/p}"
     done
-    printf 'arbiter %s\n' enroll revoke bootstrap join
+    printf 'arbiter %s\n' enroll bootstrap join
 }
 
 @test "every --help fits on 24 lines of 80 columns, and ends by naming --help-all and the manual" {
@@ -34,4 +34,24 @@ invocations() {
                 { echo "$program lacks $option"; false; }
         done
     done
+}
+
+@test "a command or an option that was replaced names its successor" {
+    while IFS='|' read -r old successor; do
+        run $old
+        echo "$old: $output"
+        [ "$status" = 64 ]
+        [[ $output == *"replaced by $successor" ]]
+    done <<'END'
+lockctl held k --token=1|"lockctl is-holder"
+lockctl --json freezes|"lockctl ls --frozen"
+lockctl cluster status|"lockctl epoch show --check"
+lockctl freeze t/ --why=x|--reason
+lockctl epoch advance --why x|--reason
+lockctl watch -c 1|-n
+lockctl ls --live -bc1|-n
+lockfence pg plan orders|"lockfence pg init --dry-run"
+lockaudit who --mark 1h=x|--label
+arbiter revoke web1|"lockctl host revoke"
+END
 }

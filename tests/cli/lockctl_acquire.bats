@@ -83,7 +83,7 @@ its_keeper() { lockctl show t/n/k | sed -n 's/.* \([0-9]*\) holdfast-keeper.*/\1
 @test "the script is ended when the lease is lost" {
     script 'trap "" TERM' --ttl 10s
     within 60 test -s lock
-    lockctl epoch advance --now --yes --why test
+    lockctl epoch advance --now --yes --reason test
     within 60 gone "$script"
     ended "$script"
     [ "$status" = 137 ]

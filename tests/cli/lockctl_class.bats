@@ -11,9 +11,9 @@ teardown() { lockctl_teardown; }
 @test "without class files there are only the built-in classes" {
     run lockctl class ls
     [ "$status" = 0 ]
-    [ "${lines[0]}" = 'CLASS    TTL  TTL MAX  MODE    WAIT  HOLD MAX  KEY                           FROM' ]
-    [ "${lines[1]}" = 'batch     1m      10m  shared    0s      none  local/batch/{command path}    built in' ]
-    [ "${lines[2]}" = 'default   1m      10m  shared    0s      none  local/default/{command path}  built in' ]
+    [ "${lines[0]}" = 'CLASS    TTL  TTL MAX  MODE    WAIT  MAX RUN  KEY                           FROM' ]
+    [ "${lines[1]}" = 'batch     1m      10m  shared    0s     none  local/batch/{command path}    built in' ]
+    [ "${lines[2]}" = 'default   1m      10m  shared    0s     none  local/default/{command path}  built in' ]
     [ "${#lines[@]}" = 3 ]
 }
 
@@ -44,18 +44,21 @@ teardown() { lockctl_teardown; }
     [ "${#lines[@]}" = 3 ]
 }
 
-@test "lint of a correct file prints what the class costs" {
+@test "lint accepts a correct file, and show prints what the class costs" {
     echo 'ttl: {min: 6s, default: 30s, max: 1h}' >"$D/classes/a.yaml"
     run lockctl class lint
     [ "$status" = 0 ]
-    [ "$output" = "$D/classes/a.yaml: ok
-  commits      2 per job (grant, release), 2 per job that waits, 0 per failed try
-  renewals     0.100/s per running job (every 10s), 0.500/s at the shortest TTL;
-               none is a commit, unless the job has changed to another arbiter
-  dead holder  frees its key at once if a local store can prove its death,
-               otherwise after the TTL: 30s by default, at most 1h
-  long TTL     fewer renewals, and jobs survive longer pauses; but a holder
-               whose death is not proved blocks the key for longer" ]
+    [ "$output" = "$D/classes/a.yaml: ok" ]
+    run lockctl class show a --classes="$D/classes"
+    [ "$status" = 0 ]
+    [[ $output == *"
+commits      2 per job (grant, release), 2 per job that waits, 0 per failed try
+renewals     0.100/s per running job (every 10s), 0.500/s at the shortest TTL;
+             none is a commit, unless the job has changed to another arbiter
+dead holder  frees its key at once if a local store can prove its death,
+             otherwise after the TTL: 30s by default, at most 1h
+long TTL     fewer renewals, and jobs survive longer pauses; but a holder
+             whose death is not proved blocks the key for longer" ]]
 }
 
 @test "lint accepts classes, files and directories" {
@@ -94,6 +97,8 @@ teardown() { lockctl_teardown; }
     run lockctl class lint
     [ "$status" = 78 ]
     [ "${lines[0]}" = "$D/classes/a.yaml is writable by a group (mode 664), who could change the rules of locks: run chmod go-w on it" ]
+    run lockctl class show a
+    [ "$status" = 78 ]
     [[ $output == *commits* ]]
     run lockrun --class=a --key t/n/k -- true
     [ "$status" = 78 ]
@@ -104,12 +109,12 @@ teardown() { lockctl_teardown; }
 
 # bats test_tags=embedded:files
 @test "show explains each field" {
-    printf 'ttl: {default: 30s}\nhold_max: 6h\n' >"$D/classes/a.yaml"
+    printf 'ttl: {default: 30s}\nmax_run: 6h\n' >"$D/classes/a.yaml"
     run lockctl class show a
     [ "$status" = 0 ]
     [ "${lines[0]}" = "class a, from $D/classes/a.yaml" ]
     [[ $output == *$'\nttl.default     30s '* ]]
-    [[ $output == *$'\nhold_max        6h '* ]]
+    [[ $output == *$'\nmax_run         6h '* ]]
     [[ $output == *'closed starts no job'* ]]
     [[ $output == *'dead holder'* ]]
     run lockctl class show nothing
@@ -127,7 +132,7 @@ teardown() { lockctl_teardown; }
     [[ $output == '{"folder":"'*'","class":"a","built_in":false,"fields":{"ttl.min":"5s","ttl.default":"30s",'*'"cost":{"commits_per_job":2,'*'"dead_free_ms":30000,"dead_free_most_ms":600000}}' ]]
     run lockctl class lint --json
     [ "$status" = 78 ]
-    [[ $output == '{"files":[{"file":"'*'/a.yaml","ok":true,'*'{"file":"'*'/b.yaml","ok":false,"error":"'*'"errors":1}' ]]
+    [[ $output == '{"files":[{"file":"'*'/a.yaml","ok":true},{"file":"'*'/b.yaml","ok":false,"error":"'*'"errors":1}' ]]
     mkdir "$D/empty"
     run lockctl class ls --json --classes "$D/empty"
     [[ $output == *'"classes":[{"class":"batch","built_in":true,'* ]]

@@ -17,7 +17,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     [ "${lines[2]}" = 'epoch     none: nothing has been locked here' ]
     run lockctl epoch show --json
     [[ $output == *'"exists":false,"sealed":false,"store_revision":"'* ]]
-    run lockctl epoch advance --why test --yes
+    run lockctl epoch advance --reason test --yes
     [ "$status" = 1 ]
     [ -z "$(ls -A "$D/store")" ]
 }
@@ -38,7 +38,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     lockrun --key t/n/k -- sh -c 'echo $LOCK_TOKEN' >"$D/before"
     run lockctl epoch advance --dry-run
     [[ $output == *'An advance ends 0 holds and removes 0 waiters from the queues.'$'\n'* ]]
-    run lockctl epoch advance --why 'a drill' --yes
+    run lockctl epoch advance --reason 'a drill' --yes
     [ "$status" = 0 ]
     [ "$output" = "epoch $((EPOCH + 1)): everything held before has ended (0 holds)" ]
     run lockctl epoch show
@@ -53,8 +53,8 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     lockrun --key t/n/k -- true
     run lockctl epoch advance --yes
     [ "$status" = 64 ]
-    [[ $output == *'needs --why'* ]]
-    run lockctl epoch advance --why x </dev/null
+    [[ $output == *'needs --reason'* ]]
+    run lockctl epoch advance --reason x </dev/null
     [ "$status" = 64 ]
     [[ $output == *'needs --yes'* ]]
     [ "$(epoch)" = "$EPOCH" ]
@@ -62,10 +62,10 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
 
 @test "on a terminal the user has to type the current epoch" {
     lockrun --key t/n/k -- true
-    run script -qec 'lockctl epoch advance --why x' /dev/null <<<2
+    run script -qec 'lockctl epoch advance --reason x' /dev/null <<<2
     [ "$status" = 64 ]
     [ "$(epoch)" = "$EPOCH" ]
-    run script -qec 'lockctl epoch advance --why x' /dev/null <<<"$EPOCH"
+    run script -qec 'lockctl epoch advance --reason x' /dev/null <<<"$EPOCH"
     [ "$status" = 0 ]
     [ "$(epoch)" = $((EPOCH + 1)) ]
 }
@@ -85,7 +85,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
 
 @test "with --now the holders lose their locks and are told so" {
     holds a t/n/k --ttl 5s
-    run lockctl epoch advance --why x --yes --now
+    run lockctl epoch advance --reason x --yes --now
     [ "$status" = 0 ]
     [ "$output" = "epoch $((EPOCH + 1)): everything held before has ended (1 hold)" ]
     run lockrun -n --key t/n/k -- true
@@ -98,7 +98,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
 
 @test "without --now the advance waits until the holders have stopped" {
     holds a t/n/k --ttl 5s
-    run lockctl epoch advance --why x --yes
+    run lockctl epoch advance --reason x --yes
     [ "$status" = 0 ]
     [[ ${lines[0]} == 'lockctl: sealing the store, then waiting '*'If this is interrupted, the store stays sealed: run it again' ]]
     [ "${lines[-1]}" = "epoch $((EPOCH + 1)): everything held before has ended (1 hold)" ]
@@ -110,13 +110,16 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
 
 @test "an interrupted advance leaves the store sealed; show reports that, and it can be finished" {
     holds a t/n/k
-    lockctl epoch advance --why x --yes 2>"$D/advance.err" 3>&- &
+    lockctl epoch advance --reason x --yes 2>"$D/advance.err" 3>&- &
     advance=$!
     pids+=("$advance")
     within 10 says sealed lockctl epoch show
     kill "$advance"
     within 10 gone "$advance"
     [[ $(epoch) == "$EPOCH"', sealed: nothing is granted or renewed'* ]]
+    lockctl epoch show
+    run lockctl epoch show --check
+    [ "$status" = 69 ]
     run lockctl show t/n/k
     [[ ${lines[1]} == 'why       the store is sealed, so nothing is granted or renewed (see lockctl epoch show); '* ]]
     run lockctl ls
@@ -124,8 +127,9 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     run lockrun -n --key t/n/other -- true
     [ "$status" = 69 ]
     ends a "$started"
-    run lockctl epoch advance --why 'once more' --yes
+    run lockctl epoch advance --reason 'once more' --yes
     [ "$status" = 0 ]
+    lockctl epoch show --check
     [ "$(epoch)" = $((EPOCH + 1)) ]
     run lockrun -n --key t/n/other -- true
     [ "$status" = 0 ]

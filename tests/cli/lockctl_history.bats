@@ -97,7 +97,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
 
 @test "an advance of the epoch ends a hold" {
     holds a t/n/k
-    lockctl epoch advance --yes --now --why test
+    lockctl epoch advance --yes --now --reason test
     states_are outdated
 }
 

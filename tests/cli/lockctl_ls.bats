@@ -185,8 +185,8 @@ teardown() { lockctl_teardown; }
 }
 
 @test "every command has --help" {
-    for command in ls show held config history watch shell release 'class ls' 'class lint' 'class show' \
-        'epoch show' 'epoch advance'; do
+    for command in ls show is-holder config history watch shell release 'class ls' 'class lint' \
+        'class show' 'epoch show' 'epoch advance'; do
         run lockctl $command --help
         [ "$status" = 0 ]
         [[ ${lines[0]} == "Usage: lockctl $command"* ]]

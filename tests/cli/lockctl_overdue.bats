@@ -55,7 +55,7 @@ is_silent() {
 }
 
 @test "a job is overdue if its key is frozen or its command is missing" {
-    lockctl freeze t/ --until 1h --why 'moving house'
+    lockctl freeze t/ --until 1h --reason 'moving house'
     run lockrun --key t/cold --expect-every 1s -- true
     lockrun --key u/gone --expect-every 1s -- "$D/none" || :
     within 30 reports 't/cold: overdue*frozen for another *moving house)'
@@ -67,7 +67,7 @@ is_silent() {
     lockrun --key t/cold --expect-every 1s -- true
     lockrun --key t/new -- true
     within 30 reports 't/cold: overdue*never started'
-    lockctl freeze t/ --until 1h --why night
+    lockctl freeze t/ --until 1h --reason night
     run lockrun --key t/cold --expect-every 1s -- true
     run lockrun --key t/new --expect-every 1s -- true
     lockctl thaw t/

@@ -70,7 +70,7 @@ teardown() { lockctl_teardown; }
     chmod 755 "$D"
     chown 65534 "$D/store"
     setpriv --reuid 65534 --regid 65534 --clear-groups lockrun --key t/n/k -- true
-    for words in 'release t/n/k --token 5' 'epoch advance --yes --why test'; do
+    for words in 'release t/n/k --token 5' 'epoch advance --yes --reason test'; do
         for dry in '' --dry-run; do
             # shellcheck disable=SC2086
             run lockctl $words $dry

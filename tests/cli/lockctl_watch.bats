@@ -97,7 +97,7 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
 @test "an advance of the epoch is reported as the cause" {
     holds a t/n/k
     watches --json
-    lockctl epoch advance --yes --now --why test
+    lockctl epoch advance --yes --now --reason test
     within 15 changes_are outdated
 }
 

@@ -63,7 +63,7 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
     "${L[@]}" --once-per=day --expect-every=25h -- ./job
     lockctl forget t/n/k
     is_skipped "${L[@]}" --once-per=day -- ./job
-    lockctl epoch advance --now --yes --why test
+    lockctl epoch advance --now --yes --reason test
     is_skipped "${L[@]}" --once-per=day -- ./job
 }
 

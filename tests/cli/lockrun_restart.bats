@@ -61,7 +61,7 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
 @test "after a lost lease the job is started again" {
     begins --restart --ttl 5s -- sh -c 'echo $$ >>pids; exec sleep 300'
     within 20 has_lines pids 1
-    lockctl epoch advance --yes --now --why test
+    lockctl epoch advance --yes --now --reason test
     within 30 has_lines pids 2
     gone "$(head -n 1 pids)"
     grep 'this run ended with 79' err

@@ -222,8 +222,8 @@ ends_leftovers() {
     [ "$(cat out)" = whole ]
 }
 
-@test "hold_max of the class works like --max-run" {
-    printf 'hold_max: 1s\nttl: {min: 5s, default: 6s, max: 10m}\n' >"$D/classes/short.yaml"
+@test "max_run of the class works like --max-run" {
+    printf 'max_run: 1s\nttl: {min: 5s, default: 6s, max: 10m}\n' >"$D/classes/short.yaml"
     reload_classes
     runs lockrun --class short --key t/n/k --grace 200ms -- sleep 300
     [ "$status" = 124 ]

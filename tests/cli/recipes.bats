@@ -272,7 +272,7 @@ server.handle_request()' >chat 3>&- &
     program bin/scheduler 'exec sleep 300'
     service=$(recipe lockrun.1 '--restart')
     alive=$(recipe lockrun.1 '--or-waiting')
-    leads=$(recipe lockrun.1 'held services')
+    leads=$(recipe lockrun.1 'is-holder services')
     printf '#!/bin/bash\nexec %s new "$@"\n' "${ON[*]@Q}" >bin/on-new
     chmod +x bin/on-new
     behind old.out "$service"

@@ -45,7 +45,7 @@ rm /etc/holdfast/classes.d/* /var/lib/holdfast-arbiter/policy.json
 set_clock "$samples/etcd/time"
 start_arbiter
 within lockctl class show ledger
-lockctl cluster status
+lockctl epoch show --check
 transcript same-values "$samples/etcd/queries.txt"
 renew_hold
 token_is_above "$samples/etcd/queries.txt"
@@ -62,7 +62,7 @@ set_clock "$samples/etcd/time"
 start_arbiter
 lockctl class show ledger
 epoch=$(($(of_hold token) >> 48))
-exits 69 lockctl cluster status | grep "this arbiter: epoch $epoch$"
+exits 69 lockctl epoch show --check | grep "this arbiter: epoch $epoch$"
 END
 }
 

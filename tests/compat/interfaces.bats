@@ -47,7 +47,7 @@ END
 @test "no option, error code, metric, declaration or member of the protocol has vanished" {
     for_each_release <<'END'
 start_arbiter
-names | sort -u | comm -23 "$samples/names.txt" - | diff - /dev/null
+names | sort -u | comm -23 <(sort -u "$samples/names.txt") - | diff - /dev/null
 exchanges schema | sort -u | comm -23 "$samples/http/schema.txt" - | diff - /dev/null
 END
 }

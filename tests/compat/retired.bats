@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests that what was removed after 0.9.0 (see intended-changes) is refused with the name of
 # its successor, and harms nothing else. In the samples, the class billing has the retired
-# fields hold_min and duplicate_window.
+# fields hold_min and duplicate_window, and the class ledger has hold_max.
 load compat
 
 # Runs the script on standard input with the samples of 0.9.0 as they were recorded.
@@ -15,6 +15,7 @@ for field in hold_min duplicate_window; do
     exits 78 lockrun --class=billing -- touch ran 2>&1 | grep "$field.*once_per"
     lockrun --class=batch -- true
 done
+exits 78 lockrun --class=ledger -- touch ran 2>&1 | grep 'hold_max.*max_run'
 [ ! -e ran ]
 END
 }
@@ -27,6 +28,9 @@ exits 78 lockctl policy apply 2>&1 | grep once_per
 lockrun --class=batch -- true
 [ ! -e ran ]
 echo 'once_per: 5m' >/etc/holdfast/classes.d/billing.yaml
+exits 78 lockrun --class=ledger -- touch ran 2>&1 | grep 'hold_max.*max_run'
+exits 78 lockctl policy apply 2>&1 | grep 'hold_max.*max_run'
+sed -i s/^hold_max:/max_run:/ /etc/holdfast/classes.d/ledger.yaml
 lockctl policy apply
 lockrun --class=billing -- true
 END
@@ -41,6 +45,11 @@ renew_hold
 touch /var/lib/holdfast-arbiter/lock.db.resume
 token_is_above "$samples/arbiter/queries.txt"
 exits 78 lockrun --class=billing -- true 2>&1 | grep once_per
+# Unlike an arbiter of etcd, this one applies its files when it starts.
+exits 78 lockrun --class=ledger -- true 2>&1 | grep max_run
+sed -i s/^hold_max:/max_run:/ /etc/holdfast/classes.d/ledger.yaml
+stop_arbiter
+start_arbiter
 hold_ends_only_by_release
 END
 }
@@ -57,9 +66,14 @@ within renew_hold
 exits 78 lockctl policy apply 2>&1 | grep once_per
 lockrun --class=batch --once-per=off -- true
 
+# The stored limit of ledger stays in force, although the file still calls it hold_max.
+lockrun --class=ledger -- true
+exits 64 lockrun --class=ledger --max-run=9h -- true
+sed -i s/^hold_max:/max_run:/ /etc/holdfast/classes.d/ledger.yaml
+
 # A revocation writes the policy again, which must not drop the field.
 sed -i '/^hold_min:/d; /^duplicate_window:/d' /etc/holdfast/classes.d/billing.yaml
-arbiter revoke web1
+lockctl host revoke web1
 stop_arbiter
 rm /var/lib/holdfast-arbiter/policy.json
 start_arbiter
@@ -109,6 +123,6 @@ is_refused() {
 }
 is_refused locks/t/n/k -d '{"hold_min_ms":60000}'
 is_refused 'min-holds/t/n/k?token=1' -X DELETE
-exits 1 lockctl held t/n/k
+exits 1 lockctl is-holder t/n/k
 END
 }

@@ -42,7 +42,7 @@ would_wait() {
     snapshot
     restore
     within 60 is_sealed first
-    at first lockctl epoch advance --now --yes --why=restored
+    at first lockctl epoch advance --now --yes --reason=restored
     within 30 is_ready second
     at first answers 410 PUT "/v1/sessions/$session"
     at second answers 410 PUT "/v1/sessions/$session"
@@ -82,7 +82,7 @@ would_wait() {
     fleet_start first second
     within 30 grep -E '"arbiters": ?2' first.state/*
     stop second
-    at first lockctl epoch advance --now --why=test --yes
+    at first lockctl epoch advance --now --reason=test --yes
     snapshot
     within 30 at first lockrun --key=t/n/lost -- true
     stop first

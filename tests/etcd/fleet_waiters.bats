@@ -31,7 +31,7 @@ teardown() { fleet_teardown; }
 @test "a waiter obeys the period that its class has got meanwhile" {
     local waiter
     at_noon
-    echo 'hold_max: 1d' >classes/backup.yaml
+    echo 'max_run: 1d' >classes/backup.yaml
     fleet_start only
     enroll web1 only
     holds web1 --class=backup --key=t/n/k

@@ -44,7 +44,7 @@ race() {
     joins web1 "$line"
     exits 0 'is ready already, with epoch 1000' first_epoch
     exits 1 'not an empty cluster' first_epoch other
-    lockctl epoch advance --yes --why=test
+    lockctl epoch advance --yes --reason=test
     for port in "${ports[@]}"; do
         exits 77 'is void' joins web2 "$(token_at "$line" "localhost:$port")"
     done

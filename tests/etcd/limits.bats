@@ -24,7 +24,7 @@ teardown() {
 
 @test "an arbiter obeys the freeze of another, for an open class even without etcd" {
     freeze_scene --store="unix:$D/other"
-    lockctl freeze t/ --until=1h --why='etcd moves' --store="unix:$D/other"
+    lockctl freeze t/ --until=1h --reason='etcd moves' --store="unix:$D/other"
     answers 423 POST /v1/locks/t/n/k '{}'
     etcd_kill one 0
     exits 87 'etcd moves' lockrun --class=open --key=t/n/k -- true
@@ -41,7 +41,7 @@ teardown() {
 }
 
 @test "an open class obeys a freeze if etcd is stopped right after it" {
-    lockctl freeze t/ --until=1h --why='etcd moves'
+    lockctl freeze t/ --until=1h --reason='etcd moves'
     etcd_kill one 0
     exits 87 'etcd moves' lockrun --class=open --key=t/n/k -- true
 }
@@ -65,7 +65,7 @@ teardown() {
     answers 201 POST /v1/locks/t/n/held '{"ttl_ms":600000}'
     local session=$(grep -oP '"session":"\K[^"]*' "$D/body")
     "$etcdctl" --endpoints="$etcd_urls" put /holdfast/kv/holdfast/freezes '{"freezes":[{'
-    lockctl freeze x/ --until=1h --why=other
+    lockctl freeze x/ --until=1h --reason=other
     exits 87 'cannot be read' lockrun --key=t/n/k -- true
     answers 200 PUT "/v1/sessions/$session"
     lockctl thaw --all-keys

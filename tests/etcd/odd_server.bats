@@ -106,7 +106,7 @@ job_ends_well() {
     "$etcdutl" snapshot restore snapshot --data-dir=c/m0
     etcd_member c 0
     within 60 grep sealing a.log
-    within 60 at a lockctl epoch advance --now --yes --why=restored
+    within 60 at a lockctl epoch advance --now --yes --reason=restored
     enroll web1 a
     holds web1 --key=t/n/service --ttl=10m
     job=$!

@@ -108,7 +108,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     first_epoch
     gets 201 stolen /v1/locks/t/n/k -d '{"ttl_ms":5000}'
     ctl snapshot save snapshot
-    echo 'hold_max: 1h' >one.classes/later.yaml
+    echo 'max_run: 1h' >one.classes/later.yaml
     lockctl policy apply
     revoke web1
     certificate fresh web1
@@ -125,7 +125,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     [[ $(stored part) != *web1* ]]
     serve two
     refuses two
-    lockctl epoch advance --why=restored --yes --now
+    lockctl epoch advance --reason=restored --yes --now
     serve one
     serve new # this arbiter has no state file
     for name in new one two; do
@@ -139,7 +139,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     etcd_cluster d 1 --unsafe-no-fsync
     printf '%s\n' "clusters: {c: 'etcd:$first', d: 'etcd:$etcd_urls'}" \
         'tiers: {coord: [c], entity: [d], entity_keys: [e/]}' >arbiter.yaml
-    echo 'hold_max: 1h' >one.classes/pay.yaml
+    echo 'max_run: 1h' >one.classes/pay.yaml
     certificate stolen web1
     serve one
     first_epoch d
@@ -165,7 +165,7 @@ stored_revocations() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --pri
     within 300 answers 200 POST /v1/revocations '{"identity":"cert:host1"}'
     first_epoch
     revoke web1
-    echo 'hold_max: 1h' >one.classes/later.yaml
+    echo 'max_run: 1h' >one.classes/later.yaml
     lockctl policy apply
     serve new
     within 60 answers 200 GET /v1/classes/later

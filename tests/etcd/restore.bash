@@ -88,7 +88,7 @@ job() {
     [ "$token" -gt "$highest" ]
     highest=$token
 }
-advance() { lockctl epoch advance --why=test --yes --now "$@"; }
+advance() { lockctl epoch advance --reason=test --yes --now "$@"; }
 restore() { lockctl cluster restore --yes --now "$@"; }
 is_clean() { [ -z "$(ls "$D/tmp")" ] && ! pgrep -f "$D/tmp/"; }
 

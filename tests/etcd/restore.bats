@@ -35,7 +35,7 @@ load restore
 @test "L47: the drill passes on a snapshot that has a freeze" {
     echo "operators: [unix:$UID]" >"$D/classes/default.yaml"
     begin
-    lockctl freeze holdfast/ --until=1h --why=work
+    lockctl freeze holdfast/ --until=1h --reason=work
     lockctl cluster snapshot
     lockctl cluster drill
 }
@@ -159,7 +159,7 @@ restore_and_wake() {
     exits 69 'no snapshot is taken' lockctl cluster snapshot
     HOLDFAST_CLUSTERS= exits 0 'It chooses epoch 1001.' advance --dry-run
     exits 0 '"waits_ms":60600,' lockctl epoch advance --dry-run --json
-    exits 124 '' timeout 1 lockctl epoch advance --why=test --yes
+    exits 124 '' timeout 1 lockctl epoch advance --reason=test --yes
     exits 0 '"epoch":1502}' restore --json
     job
     # The witnesses also prevent a repeated epoch if the cluster is started empty, without a
@@ -292,12 +292,12 @@ restore_and_wake() {
     # While this advance waits at its prompt, another operator reserves the same new epoch
     # in the witness.
     exits 1 'somebody else has just reserved' \
-        script -qfec 'lockctl epoch advance --why=test --now' "$D/screen" < <(
+        script -qfec 'lockctl epoch advance --reason=test --now' "$D/screen" < <(
             within 60 grep -qs 'To continue' "$D/screen"
             echo '{"epoch":1003}' >"$D/backup/main/epochs/4"
             echo 1002
         )
-    exits 0 '"sealed":false,"epoch":1002' lockctl cluster status --json
+    exits 0 '"sealed":false,"epoch":1002' lockctl epoch show --check --json
     exits 0 'epoch 1004:' advance
 }
 

@@ -73,7 +73,7 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     serve first
     hold
     renew first
-    lockctl --store="unix:$D/second" epoch advance --why=test --yes 3>&- &
+    lockctl --store="unix:$D/second" epoch advance --reason=test --yes 3>&- &
     pids+=($!)
     within 30 eval 'ctl get /holdfast/kv/holdfast/epoch | grep "\"sealed\":true"'
     answers 503 PUT "/v1/sessions/$session" \
@@ -112,7 +112,7 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     [ "$(lockctl ls load/ | cut -d' ' -f1 | sort -u | grep -c ^load/)" = 4400 ]
     none_lost all
     local began=$(now_ms)
-    timeout 120 lockctl epoch advance --why=test --yes
+    timeout 120 lockctl epoch advance --reason=test --yes
     (($(now_ms) - began >= 10100))
     lockrun -n --key=load/s0/h0 -- true
 }

@@ -70,7 +70,7 @@ serve() {
 }
 begin() { cluster "${1:-1}"; serve; first_epoch; job; job; }
 forget() { arbiter_stop; rm "$D"/state/*; }
-says() { [[ $(lockctl cluster status 2>&1) == *"$1"* ]]; }
+says() { [[ $(lockctl epoch show --check 2>&1) == *"$1"* ]]; }
 
 # Runs a job, and checks that its token is higher than all before.
 job() {
@@ -101,9 +101,9 @@ sealed_by() {
 # opens EPOCH [OPTION...]: advance the epoch, which must become EPOCH, and check that a job
 # runs again.
 opens() {
-    [[ $(lockctl epoch advance --why test --yes --now "${@:2}") == "epoch $1: "* ]]
+    [[ $(lockctl epoch advance --reason test --yes --now "${@:2}") == "epoch $1: "* ]]
     job
-    lockctl cluster status
+    lockctl epoch show --check
 }
 
 # ---- data is lost ----
@@ -111,19 +111,19 @@ opens() {
 @test "cluster init asks for the name again, and only starts an empty cluster" {
     cluster 1
     serve
-    run lockctl epoch advance --why test --yes
+    run lockctl epoch advance --reason test --yes
     [[ $status == 69 && $output == *'lockctl cluster init NAME'* ]]
     run lockctl cluster init main </dev/null
     [ "$status" = 64 ]
     run script -qec 'lockctl cluster init main' /dev/null <<<other
     [ "$status" = 64 ]
     [[ $(lockctl cluster init main --dry-run) == *'It chooses epoch 1000.'* ]]
-    run lockctl cluster status
+    run lockctl epoch show --check
     [ "$status" = 69 ]
     script -qec 'lockctl cluster init main' /dev/null <<<main
     run lockctl cluster init again --yes
     [ "$status" = 1 ]
-    [[ $(lockctl cluster status --json) == *'"epoch":1000,"name":"main"'*'"failed_check":""'* ]]
+    [[ $(lockctl epoch show --check --json) == *'"epoch":1000,"name":"main"'*'"failed_check":""'* ]]
 }
 
 @test "a snapshot restored under another cluster token seals the store, and its holder is not renewed" {
@@ -164,7 +164,7 @@ opens() {
     serve --etcd-state="$D/new"
     sealed_by log
     [[ $(lockctl epoch advance --dry-run) == *'needs --above or --unwitnessed'* ]]
-    run lockctl epoch advance --why test --yes
+    run lockctl epoch advance --reason test --yes
     [[ $status == 69 && $output == *'no arbiter or witness'* ]]
     socket=$D/second serve
     says 'the arbiter that sealed it: epoch 1001'
@@ -282,7 +282,7 @@ opens() {
         HOLDFAST_STORE=unix:$D/second job
         job
         arbiter_stop
-        lockctl epoch advance --yes --now --why test
+        lockctl epoch advance --yes --now --reason test
     done
 }
 
@@ -351,7 +351,7 @@ opens() {
     put_back nothing
     socket=$D/second serve --etcd-state="$D/new"
     HOLDFAST_STORE=unix:$D/second first_epoch
-    HOLDFAST_STORE=unix:$D/second lockctl epoch advance --yes --now --why test
+    HOLDFAST_STORE=unix:$D/second lockctl epoch advance --yes --now --reason test
     run timeout 60 arbiter --store="etcd:$etcd_urls" --listen="unix:$socket" \
         --classes="$D/classes" --etcd-state="$D/state"
     echo "$status: $output"
@@ -383,7 +383,7 @@ opens() {
     serve
     sealed_by agreement
     # Starting an epoch does not help while the members differ: the store is sealed again.
-    lockctl epoch advance --why test --yes --now
+    lockctl epoch advance --reason test --yes --now
     within 30 says 'epoch     1001, sealed'
     down 2
     within 30 says '2 of 3 answered' # wait, because the killed member may have been the leader
@@ -430,7 +430,7 @@ works() { within 10 lockrun -n --key=t/n/w$RANDOM -- true; }
 never_sealed() {
     touch "$D/end"
     wait "$holder"
-    [[ $(lockctl cluster status --json) == *'"sealed":false,"epoch":1000,'* ]]
+    [[ $(lockctl epoch show --check --json) == *'"sealed":false,"epoch":1000,'* ]]
 }
 
 @test "elections, a frozen member, restarts and compaction do not seal" {

@@ -103,7 +103,7 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     answers 200 POST /v1/sessions '{"for_key":"e/n/9"}'
     answers 201 POST /v1/locks/e/n/9 "{\"session\":\"$(member session)\"}"
 
-    lockctl watch -c 1 e/n/past >"$D/seen" 2>&1 3>&- &
+    lockctl watch -n 1 e/n/past >"$D/seen" 2>&1 3>&- &
     pids+=($!)
     within 30 grep -q watching "$D/seen"
     i=$(token e/n/past)
@@ -114,15 +114,15 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     lockctl epoch show --cluster=c | grep -E '^name +c$'
     fails 64 'choose one with --cluster' lockctl watch e/
     fails 64 'choose one with --cluster' lockctl history
-    fails 64 'choose one with --cluster' lockctl epoch advance --why=x --yes
+    fails 64 'choose one with --cluster' lockctl epoch advance --reason=x --yes
     fails 64 'it has a,b,c' lockctl ls --cluster=d
     ask GET /metrics | grep -F 'holdfast_epoch{cluster="b"}'
 }
 
 @test "arbiters with different files have one policy; one with another map does not serve" {
     mkdir "$D"/{one,two}.classes
-    echo 'hold_max: 1h' >"$D/one.classes/pay.yaml"
-    echo 'hold_max: 2h' | tee "$D/two.classes/extra.yaml" >"$D/two.classes/pay.yaml"
+    echo 'max_run: 1h' >"$D/one.classes/pay.yaml"
+    echo 'max_run: 2h' | tee "$D/two.classes/extra.yaml" >"$D/two.classes/pay.yaml"
     serve one 'a b' 'coord: [a, b]'
     move a b
     serve two 'b a' 'coord: [b, a]'
@@ -160,7 +160,7 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     local before stays moves old
     start plain --store="etcd:$url_a"
     first_epoch
-    lockctl epoch advance --why=higher --above=2000 --yes
+    lockctl epoch advance --reason=higher --above=2000 --yes
     take 201 t/n/stays
     stays=$(member session)
     # Take more keys than fit into one page of a list, before taking e/n/moves, the key that
@@ -351,16 +351,16 @@ daily_jobs_are_in() {
     echo 'quota: {holds: 7}' >"$D/two.classes/default.yaml"
     serve one a 'coord: [a]'
     move a
-    lockctl freeze e/ --until=1h --why=first
+    lockctl freeze e/ --until=1h --reason=first
     serve two 'a b' "$ENTITY_B"
     first_epoch b
     lockctl policy apply
     fails 64 'not every cluster has the freeze of e/' lockctl cluster move --yes
-    lockctl freeze e/ --until=1h --why=again
+    lockctl freeze e/ --until=1h --reason=again
     move
     take 423 e/n/k
     lockctl show e/n/k | grep again
-    [ "$(lockctl freezes | grep -c e/)" = 1 ]
+    [ "$(lockctl ls --frozen | grep -c e/)" = 1 ]
     lockctl thaw e/
     take 201 e/n/k
     take 201 t/n/k
@@ -387,21 +387,21 @@ daily_jobs_are_in() {
     lockctl cluster move --yes >"$D/move" 2>&1 3>&- &
     mover=$! pids+=($!)
     within 30 grep 'waiting until' "$D/move"
-    lockctl held e/n/k
+    lockctl is-holder e/n/k
     lockctl show e/n/k | grep -F "$token"
     id=$(setpriv --reuid daemon lockctl force-release e/n/k --token="$token" --reason=stuck |
         awk '$2 == "approve" { print $3 }')
     setpriv --reuid games lockctl approve "$id" --key=e/n/k --digits="${token: -6}"
     wait "$mover"
-    fails 1 'not held' lockctl held e/n/k
+    fails 1 'not held' lockctl is-holder e/n/k
 }
 
 @test "the policy follows a move to another cluster" {
     mkdir "$D/one.classes"
-    echo 'hold_max: 1h' >"$D/one.classes/pay.yaml"
+    echo 'max_run: 1h' >"$D/one.classes/pay.yaml"
     serve one b 'coord: [b]'
     move b
-    arbiter revoke web1 --listen="unix:$socket"
+    lockctl host revoke web1 --store="unix:$socket"
     kill "${pids[0]}"
     wait "${pids[0]}"
     rm "$D/one.classes/pay.yaml"
@@ -449,7 +449,7 @@ daily_jobs_are_in() {
     local key
     serve one 'a b' "$ENTITY_B"
     move a b
-    lockctl epoch advance --cluster=b --why=test --yes --now
+    lockctl epoch advance --cluster=b --reason=test --yes --now
     pg_start
     pg_fresh
     for key in t/n/k e/n/k; do

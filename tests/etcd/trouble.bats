@@ -102,7 +102,7 @@ begin_with() {
     etcd_kill one 0
     rm -r "$D/one/m0"
     etcd_member one 0
-    within 30 eval 'lockctl cluster status | grep -q empty'
+    within 30 eval 'lockctl epoch show --check | grep -q empty'
     first_epoch
     socket=$D/second serve
     socket=$D/second hold

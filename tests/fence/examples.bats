@@ -91,7 +91,7 @@ teardown() {
     sql -c 'CREATE TABLE orders (n int); CREATE TABLE stock (n int)'
     echo 'INSERT INTO orders VALUES (1)' >"$D/job.sql"
     program bin/less cat
-    recipe lockfence.1 'pg plan' | in_database
+    recipe lockfence.1 'pg init --dry-run' | in_database
     recipe lockfence.1 'job.sql' | in_database
     [ "$(sql -c 'SELECT n FROM orders')" = 1 ]
     recipe lockfence.1 'pg bump' | in_database

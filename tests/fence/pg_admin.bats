@@ -181,7 +181,7 @@ copy_has() { [ "$(admin -d copy -c "$2")" = "$1" ]; }
 # Starts an installation of the guard in session A, and leaves it uncommitted.
 begin_installation() {
     PGUSER=postgres session A
-    ask A "$(lockfence pg plan | sed '/^COMMIT;$/d')"
+    ask A "$(lockfence pg init --dry-run | sed '/^COMMIT;$/d')"
     [[ $heard != *ERROR* ]]
 }
 

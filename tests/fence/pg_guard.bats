@@ -466,12 +466,12 @@ S
 
 # ---- installing -------------------------------------------------------------------------
 
-@test "lockfence pg plan prints SQL for psql, which can run twice; check finds gaps" {
+@test "lockfence pg init --dry-run prints SQL for psql, which can run twice; check finds gaps" {
     sql -d postgres -c 'DROP DATABASE t WITH (FORCE)' -c 'CREATE DATABASE t'
     expect 84 lockfence pg check
     contains 'has no guard'
     sql -c 'CREATE TABLE t (id int)' -c "CREATE TABLE \"Odd 'name\" (id int)"
-    lockfence pg plan -k t/n/k t '"Odd '\''name"' >"$T/plan.sql"
+    lockfence pg init --dry-run -k t/n/k t '"Odd '\''name"' >"$T/plan.sql"
     grep -q 'CREATE OR REPLACE FUNCTION holdfast.guard' "$T/plan.sql"
     sql -f "$T/plan.sql" >/dev/null
     sql -f "$T/plan.sql" >/dev/null

@@ -364,7 +364,7 @@ func (c *cluster) disaster(rebuild func()) {
 		return
 	}
 	before := c.find(event.isGrant)
-	c.open("epoch", "advance", "--why=older data", "--yes")
+	c.open("epoch", "advance", "--reason=older data", "--yes")
 	next := c.first("a key is granted", func(e event) bool { return e.isGrant() && e.From > from })
 	if slices.ContainsFunc(before, func(e event) bool { return e.Token >= next.Token }) {
 		record(event{Who: "gate", What: "violation", hold: next.hold, Text: "the first new token does not exceed all earlier ones"})

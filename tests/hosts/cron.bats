@@ -176,7 +176,7 @@ END
 }
 
 @test "a revoked host is refused" {
-    recipe arbiter.8 'arbiter revoke' | at_arbiter
+    recipe arbiter.8 'lockctl host revoke' | at_arbiter
     within 60 exits 77 revoked web3 'lockctl ls'
 }
 

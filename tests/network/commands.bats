@@ -22,7 +22,7 @@ rows() {
 lockrun|--key=t/n/run -- echo ran|0|ran
 lockctl ls||0|t/n/job
 lockctl show|t/n/job|0|t/n/job
-lockctl held|t/n/job|0|
+lockctl is-holder|t/n/job|0|
 lockctl ls --waiting||0|
 lockctl jobs||0|t/n/job
 lockctl history|t/n/job|0|live
@@ -30,7 +30,7 @@ lockctl report risk||0|
 lockctl report contention||0|
 lockctl report per-record||0|
 lockctl report all||0|
-lockctl watch|-c 1 t/n/tick|0|t/n/tick
+lockctl watch|-n 1 t/n/tick|0|t/n/tick
 lockctl ls --live|--batch --count=1|0|t/n/job
 lockctl shell|<<<ls|0|t/n/job
 lockctl acquire|t/n/script --pid $(cat script.pid)|0|
@@ -38,9 +38,9 @@ lockctl release|t/n/loose --token $(. ./loose.env; echo $LOCK_TOKEN)|0|t/n/loose
 lockctl force-release|t/n/job --token $(cat job.token) --reason test|0|approve
 lockctl approve|$(cat request) --key t/n/stuck --digits $(tail -c 7 stuck.token)|0|t/n/stuck
 lockctl requests||0|
-lockctl freeze|t/cold/ --until 1h --why test|0|t/cold
+lockctl freeze|t/cold/ --until 1h --reason test|0|t/cold
 lockctl thaw|t/warm/|0|t/warm
-lockctl freezes||0|
+lockctl ls --frozen||0|
 lockctl forget|t/n/job|0|t/n/job
 lockctl quota||0|
 lockctl class ls||0|policy
@@ -52,13 +52,14 @@ lockctl join-token create||77|only root on the arbiter's machine
 lockctl join-token ls||77|only root on the arbiter's machine
 lockctl join-token revoke|000000000000|77|only root on the arbiter's machine
 lockctl host renew||0|
+lockctl host revoke|web9|77|only root on the arbiter's machine
 lockctl host ls||0|
 lockctl epoch show||0|epoch
-lockctl epoch advance|--yes --why test|77|only root on the arbiter's machine
-lockctl cluster status||64|not an arbiter of an etcd cluster
+lockctl epoch advance|--yes --reason test|77|only root on the arbiter's machine
+lockctl epoch show --check||0|epoch
 lockctl cluster init|main --yes|1|epoch
 lockctl cluster move||64|map
-lockctl held --token|$(cat job.token) t/n/job|0|
+lockctl is-holder --token|$(cat job.token) t/n/job|0|
 lockfence pg status|t/n/job|0|t/n/job
 lockfence pg bump|t/n/job|0|t/n/job
 lockfence pausetest|--key t/n/pause --write 'echo $LOCK_TOKEN >plain' --verify 'cat plain'|1|NOT FENCED
@@ -75,7 +76,7 @@ END
 others() {
     printf 'lockctl %s\n' logout doctor 'class lint' 'host enroll' \
         'cluster '{snapshot,backup,unpack,restore,drill}
-    printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{plan,init,check,write,run} \
+    printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{init,check,write,run} \
         's3 '{put,get,guard,status,check}
     printf 'lockaudit %s\n' export archive verify import
 }
@@ -99,7 +100,7 @@ prepare() {
     holds stuck
     lockctl --store="unix:$socket" force-release t/n/stuck --token "$(cat stuck.token)" \
         --reason test --json | member id >request
-    lockctl --store="unix:$socket" freeze t/warm/ --until 1h --why test
+    lockctl --store="unix:$socket" freeze t/warm/ --until 1h --reason test
     "${IN[@]}" lockctl acquire t/n/loose --pid "$(cat script.pid)" >loose.env 2>loose.out 3>&-
     starts tick sh -c "while lockrun --store=unix:$socket --key=t/n/tick -- sleep 0.3; do :; done"
 }

@@ -17,7 +17,7 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-freezes() { on web1 lockctl freeze ops/ --until=1h --why=test; }
+freezes() { on web1 lockctl freeze ops/ --until=1h --reason=test; }
 
 @test "the first command after a new key of the provider succeeds" {
     freezes

@@ -46,7 +46,7 @@ gets() {
     start
     exits 0 "$POD ($(hostname))" on pod lockrun --class=shop --key=t/k -- lockctl ls
     [[ $output != *root* ]]
-    exits 77 'is a pod' on pod lockctl freeze t/ --until=1h --why=test
+    exits 77 'is a pod' on pod lockctl freeze t/ --until=1h --reason=test
     exits 77 'is a pod' on pod lockctl host ls
     sign one '{"sub": "system:serviceaccount:mail:backup"}' >token
     exits 77 'not among those who may lock' on pod lockrun --class=shop --key=t/k -- true

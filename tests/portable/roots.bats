@@ -130,7 +130,7 @@ END
 @test "local locks work in an empty root" {
     there lockrun --key=a -- lockfence held
     # This token does not hold the key.
-    expect 1 there lockctl held local/default/a --token=28148004499616268
+    expect 1 there lockctl is-holder local/default/a --token=28148004499616268
     there lockctl jobs | grep local/default/a
     there lockaudit --version
 }

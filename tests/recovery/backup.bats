@@ -152,9 +152,9 @@ END
 }
 
 @test "a revocation is only in the backup of s2, and the last epoch is in no backup" {
-    on s1 'arbiter revoke thief'
+    on s1 'lockctl host revoke thief'
     on s2 'systemctl start holdfast-snapshot'
-    on s3 'lockctl epoch advance --yes --now --why=test --above=2000'
+    on s3 'lockctl epoch advance --yes --now --reason=test --above=2000'
     token_rises
 }
 

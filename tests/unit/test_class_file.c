@@ -57,7 +57,7 @@ static void every_field_is_read(void **state)
                                        "  max: 1h30m\n"
                                        "mode: exclusive\n"
                                        "wait: {default: 500ms, max: 2h}\n"
-                                       "hold_max: 6h\n"
+                                       "max_run: 6h\n"
                                        "key: 'ops/nightly/{host}/{user}'\n"
                                        "enforcement: advisory\n"
                                        "quorum_loss: closed\n");
@@ -179,8 +179,7 @@ static void times_have_bounds(void **state)
                "1:12: ttl.max: 25h is out of range (1s to 1d)");
     is_refused("wait: {max: 366d}\n",
                "1:13: wait.max: 366d is out of range (0s to 365d)");
-    is_refused("hold_max: 0\n",
-               "1:11: hold_max: 0 is out of range (1s to 365d)");
+    is_refused("max_run: 0\n", "1:10: max_run: 0 is out of range (1s to 365d)");
 }
 
 static void invalid_times_are_reported_with_their_position(void **state)
@@ -193,9 +192,9 @@ static void invalid_times_are_reported_with_their_position(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         char text[64];
-        const char *start = FILE_NAME ":1:11: hold_max: ";
+        const char *start = FILE_NAME ":1:10: max_run: ";
 
-        snprintf(text, sizeof(text), "hold_max: %s\n", bad[i]);
+        snprintf(text, sizeof(text), "max_run: %s\n", bad[i]);
         assert_int_equal(parse(text, &class, &error), HF_ERR_CONFIG);
         assert_memory_equal(error.text, start, strlen(start));
     }
@@ -261,7 +260,7 @@ static void a_name_that_is_no_class_name_is_refused(void **state)
 
 static void a_read_class_is_printed_as_a_file_says_it(void **state)
 {
-    struct hf_class class = read_class("mode: exclusive\nhold_max: 90\n");
+    struct hf_class class = read_class("mode: exclusive\nmax_run: 90\n");
     const struct hf_class_field *field;
     struct hf_buf text;
 
@@ -269,14 +268,14 @@ static void a_read_class_is_printed_as_a_file_says_it(void **state)
     hf_buf_init(&text, 1000);
     for (field = hf_class_fields; field->path; field++) {
         if (strcmp(field->path, "mode") != 0 &&
-            strcmp(field->path, "hold_max") != 0)
+            strcmp(field->path, "max_run") != 0)
             continue;
         assert_int_equal(hf_class_field_print(field, &class, &text), HF_ERR_OK);
         assert_int_equal(hf_buf_add_str(&text, " "), HF_ERR_OK);
     }
     class.hold_max_ms = 0;
     for (field = hf_class_fields; field->path; field++) {
-        if (strcmp(field->path, "hold_max") == 0)
+        if (strcmp(field->path, "max_run") == 0)
             assert_int_equal(hf_class_field_print(field, &class, &text),
                              HF_ERR_OK);
     }

@@ -42,7 +42,7 @@ static void blanks_separate_words(void **state)
 static void quotes_and_backslashes_keep_blanks_in(void **state)
 {
     (void)state;
-    is_split("--why 'a b' c", "--why|a b|c");
+    is_split("--reason 'a b' c", "--reason|a b|c");
     is_split("\"a b\"c d\\ e", "a bc|d e");
     is_split("'it''s' \"'\" '\\'", "its|'|\\");
     is_split("'' x", "|x");
@@ -128,9 +128,9 @@ static void commands_come_first(void **state)
 {
     (void)state;
     offers("", "",
-           "help exit quit ls show held watch jobs history forget "
+           "help exit quit ls show is-holder watch jobs history forget "
            "report acquire release force-release approve requests freeze thaw "
-           "freezes quota class policy config doctor login logout shell "
+           "quota class policy config doctor login logout shell "
            "join-token "
            "host epoch cluster ",
            HF_OFFER_NOTHING, "");

@@ -50,7 +50,7 @@ class RealArbiter:
 
     def lose(self, key: str) -> None:
         """Ends all sessions, not only those that hold the key."""
-        self.lockctl("epoch", "advance", "--yes", "--now", "--why", "test")
+        self.lockctl("epoch", "advance", "--yes", "--now", "--reason", "test")
 
     @contextmanager
     def outage(self) -> Iterator[None]:

@@ -19,10 +19,8 @@ struct lint {
     struct class_files files;
 };
 
-/* Reports the result for one file. `review` is NULL if the file could not be
- * read. */
+/* Reports the result for one file. */
 static void report_file(struct lint *lint, const char *where,
-                        const struct hf_class_reading *review,
                         const struct hf_error *error)
 {
     struct hf_buf *out = &lint->ctl->out;
@@ -34,8 +32,6 @@ static void report_file(struct lint *lint, const char *where,
         hf_json_bool(&lint->json, "ok", !error->code);
         if (error->code)
             hf_json_text(&lint->json, "error", error->text);
-        if (review)
-            class_json(&lint->json, review);
         hf_json_object_end(&lint->json);
         return;
     }
@@ -43,8 +39,6 @@ static void report_file(struct lint *lint, const char *where,
         (void)hf_buf_printf(out, "%s\n", error->text);
     else
         (void)hf_buf_printf(out, "%s: ok\n", where);
-    if (review)
-        class_cost_text(out, &review->class, "  ");
 }
 
 /* Checks the class `name` in `folder`. `where` is the label for the class in
@@ -56,9 +50,9 @@ static void lint_class(struct lint *lint, const char *folder, const char *name,
     struct hf_error error;
 
     if (hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error))
-        report_file(lint, where, NULL, &error);
+        report_file(lint, where, &error);
     else
-        report_file(lint, where, &review, &review.distrust);
+        report_file(lint, where, &review.distrust);
 }
 
 /* Checks a class file, given its path: "DIR/NAME.yaml" or "NAME.yaml". */
@@ -71,7 +65,7 @@ static void lint_file(struct lint *lint, const char *path)
     char *folder;
 
     if (!class_of_file(file, name, &error)) {
-        report_file(lint, path, NULL, &error);
+        report_file(lint, path, &error);
         return;
     }
     folder = slash ? strndup(path, (size_t)(slash - path) + (slash == path))

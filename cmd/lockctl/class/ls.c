@@ -11,8 +11,8 @@
 #include "cmd/lockctl/main.h"
 
 /* The class fields that the table shows, in the order of its columns. */
-static const char *const listed_fields[] = {"ttl.default",  "ttl.max",  "mode",
-                                            "wait.default", "hold_max", "key"};
+static const char *const listed_fields[] = {"ttl.default",  "ttl.max", "mode",
+                                            "wait.default", "max_run", "key"};
 
 static const struct table_column columns[] = {
     {.title = "CLASS"},
@@ -20,7 +20,7 @@ static const struct table_column columns[] = {
     {.title = "TTL MAX", .is_right = true, .drop = 2},
     {.title = "MODE", .drop = 3},
     {.title = "WAIT", .is_right = true, .drop = 4},
-    {.title = "HOLD MAX", .is_right = true, .drop = 5},
+    {.title = "MAX RUN", .is_right = true, .drop = 5},
     {.title = "KEY", .drop = 1},
     {.title = "FROM"},
     {.title = NULL}};

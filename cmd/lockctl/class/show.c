@@ -39,7 +39,7 @@ static void print_text(struct lockctl *ctl,
     }
     table_finish(&table, terminal_width(), &ctl->out);
     (void)hf_buf_add(&ctl->out, "\n", 1);
-    class_cost_text(&ctl->out, &review->class, "");
+    class_cost_text(&ctl->out, &review->class);
 }
 
 static enum hf_err fetch_class(struct lockctl *ctl, const char *name,

@@ -81,39 +81,34 @@ static void rate_text(struct hf_buf *to, struct hf_span every)
                         (long long)(milli % 1000));
 }
 
-void class_cost_text(struct hf_buf *to, const struct hf_class *class,
-                     const char *indent)
+void class_cost_text(struct hf_buf *to, const struct hf_class *class)
 {
     (void)hf_buf_printf(to,
-                        "%scommits      %u per job (grant, release), %u per "
+                        "commits      %u per job (grant, release), %u per "
                         "job that waits, %u per failed try\n",
-                        indent, COMMITS_PER_JOB, COMMITS_PER_WAIT,
+                        COMMITS_PER_JOB, COMMITS_PER_WAIT,
                         COMMITS_PER_LOSING_TRY);
-    (void)hf_buf_printf(to, "%srenewals     ", indent);
+    (void)hf_buf_printf(to, "renewals     ");
     rate_text(to, renewal_every(class->ttl_default_ms));
     (void)hf_buf_printf(
         to, "/s per running job (every %s), ",
         hf_duration_print(renewal_every(class->ttl_default_ms)).text);
     rate_text(to, renewal_every(class->ttl_min_ms));
     (void)hf_buf_printf(
-        to,
-        "/s at the shortest TTL;\n%s             none is a commit, "
-        "unless the job has changed to another arbiter\n",
-        indent);
+        to, "/s at the shortest TTL;\n             none is a commit, "
+            "unless the job has changed to another arbiter\n");
     (void)hf_buf_printf(
         to,
-        "%sdead holder  frees its key at once if a local store can prove its "
+        "dead holder  frees its key at once if a local store can prove its "
         "death,\n"
-        "%s             otherwise after the TTL: %s by default, at most %s\n",
-        indent, indent,
+        "             otherwise after the TTL: %s by default, at most %s\n",
         hf_duration_print(hf_span_ms(class->ttl_default_ms)).text,
         hf_duration_print(hf_span_ms(class->ttl_max_ms)).text);
     (void)hf_buf_printf(
         to,
-        "%slong TTL     fewer renewals, and jobs survive longer pauses; but "
+        "long TTL     fewer renewals, and jobs survive longer pauses; but "
         "a holder\n"
-        "%s             whose death is not proved blocks the key for longer\n",
-        indent, indent);
+        "             whose death is not proved blocks the key for longer\n");
 }
 
 static void span_json(struct hf_json *json, const char *name,

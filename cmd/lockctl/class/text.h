@@ -39,9 +39,8 @@ void class_begin_json(struct lockctl *ctl, struct hf_json *json);
 void class_add_value(struct table *table, const struct hf_class *class,
                      size_t n);
 /* Appends a description of what the class costs: its load on the store, and how
- * long a dead holder blocks a key. Each line starts with `indent`. */
-void class_cost_text(struct hf_buf *to, const struct hf_class *class,
-                     const char *indent);
+ * long a dead holder blocks a key. */
+void class_cost_text(struct hf_buf *to, const struct hf_class *class);
 /* Adds the name, the origin, the rules and the cost of the class to the open
  * JSON object. */
 void class_json(struct hf_json *json, const struct hf_class_reading *review);

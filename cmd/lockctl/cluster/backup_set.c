@@ -34,7 +34,7 @@ static enum hf_err change(struct lockctl *ctl,
     if (info.sealed)
         return hf_error_set(error, HF_ERR_SEALED,
                             "the cluster is sealed, so nothing was changed; "
-                            "see lockctl cluster status");
+                            "see lockctl epoch show");
     if (backup_claim_place(setting->place, config->name, info.store_id,
                            info.epoch, ctl->options.is_dry_run, error))
         return error->code;

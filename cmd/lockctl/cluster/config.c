@@ -463,7 +463,7 @@ enum hf_err cluster_config_epoch(const struct cluster_config *config,
                  (info->exists && strcmp(info->name, config->name) != 0)))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "%s does not serve an etcd cluster named %s; see "
-                            "lockctl cluster status",
+                            "lockctl epoch show",
                             ctl->transport->name, config->name);
     return err;
 }

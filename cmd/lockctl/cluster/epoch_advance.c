@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl epoch advance --why TEXT` starts a new epoch, which ends all holds.
- * Unless --yes is given, it first shows what would end, and continues only
- * after the user has typed the number of the current epoch. `lockctl cluster
- * init NAME` uses the same code to advance an empty cluster to its first epoch.
+ * `lockctl epoch advance --reason TEXT` starts a new epoch, which ends all
+ * holds. Unless --yes is given, it first shows what would end, and continues
+ * only after the user has typed the number of the current epoch. `lockctl
+ * cluster init NAME` uses the same code to advance an empty cluster to its
+ * first epoch.
  *
  * The *epoch* is the high part of every fencing token. A *sealed* cluster
  * grants and renews no locks. A cluster is sealed during an advance, and when
@@ -503,7 +504,7 @@ static int check_and_advance(struct advancing *advancing)
     }
     if (!ctl->options.why)
         return lockctl_failf(HF_ERR_USAGE,
-                             "epoch advance needs --why with the reason, which "
+                             "epoch advance needs --reason, which "
                              "is stored (--dry-run shows what it would do)");
     if (confirm(advancing, &error) || advance(advancing, &error))
         return lockctl_fail(&error);

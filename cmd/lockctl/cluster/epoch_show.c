@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl epoch show` and `lockctl cluster status`. Both also work while the
- * store is sealed, that is, while it grants no locks, as after a loss of data.
+ * `lockctl epoch show`, which also works while the store is sealed, that is,
+ * while it grants no locks, as after a loss of data.
  */
 #include "cmd/lockctl/cluster/epoch_show.h"
 
@@ -102,7 +102,7 @@ void epoch_text(struct hf_buf *to, const char *store_name,
     add_checks(to, &info->checks);
 }
 
-static int run(struct lockctl *ctl, bool is_status)
+int lockctl_epoch_show(struct lockctl *ctl)
 {
     struct hf_request *show = lockctl_request(ctl, HF_REQUEST_EPOCH_SHOW);
     struct hf_error error;
@@ -110,11 +110,6 @@ static int run(struct lockctl *ctl, bool is_status)
 
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, show, &error))
         return lockctl_fail(&error);
-    if (is_status && !show->out.epoch.checks.members)
-        return lockctl_failf(
-            HF_ERR_USAGE,
-            "%s is not an arbiter of an etcd cluster; see lockctl epoch show",
-            ctl->transport->name);
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
         epoch_json(&json, &show->out.epoch);
@@ -122,20 +117,11 @@ static int run(struct lockctl *ctl, bool is_status)
     } else {
         epoch_text(&ctl->out, ctl->transport->name, &show->out.epoch);
     }
-    if (!is_status || !show->out.epoch.sealed)
+    if (!ctl->options.is_check || !show->out.epoch.sealed)
         return 0;
     (void)lockctl_flush(ctl);
-    return lockctl_failf(
-        HF_ERR_SEALED,
-        "the cluster is sealed; see \"Restoring etcd\" in arbiter(8)");
-}
-
-int lockctl_epoch_show(struct lockctl *ctl)
-{
-    return run(ctl, false);
-}
-
-int lockctl_cluster_status(struct lockctl *ctl)
-{
-    return run(ctl, true);
+    return lockctl_failf(HF_ERR_SEALED, "the store is sealed; see %s",
+                         show->out.epoch.checks.members
+                             ? "\"Restoring etcd\" in arbiter(8)"
+                             : "epoch advance in lockctl(1)");
 }

@@ -30,7 +30,7 @@ is_stopped() {
 }
 
 require_stopped() {
-    is_stopped || fail 'etcd has started meanwhile; see lockctl cluster status before you stop it'
+    is_stopped || fail 'etcd has started meanwhile; see lockctl epoch show before you stop it'
 }
 
 # Prints 1 if etcd is running and 0 if not, followed by the mark of an unfinished restore.

@@ -52,7 +52,7 @@ static enum hf_err check_and_describe(struct lockctl *ctl,
     if (info.sealed)
         return hf_error_set(error, HF_ERR_SEALED,
                             "the cluster is sealed, so no snapshot is taken; "
-                            "see lockctl cluster status");
+                            "see lockctl epoch show");
     if (info.epoch < witnesses->highest)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,

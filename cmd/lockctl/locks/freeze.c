@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl freeze`, `thaw` and `freezes`, which set, lift and list freezes. A
- * freeze temporarily prevents new jobs from starting if their key has a given
+ * `lockctl freeze`, `thaw` and `ls --frozen`, which set, lift and list freezes.
+ * A freeze temporarily prevents new jobs from starting if their key has a given
  * prefix.
  */
 #include "cmd/lockctl/locks/freeze.h"
@@ -144,7 +144,7 @@ enum hf_err freeze_check_clusters(struct lockctl *ctl, struct hf_error *error)
 
 /* ---- commands ------------------------------------------------------------ */
 
-int lockctl_freezes(struct lockctl *ctl)
+int freeze_list(struct lockctl *ctl)
 {
     struct hf_request *list = lockctl_request(ctl, HF_REQUEST_FREEZE_LIST);
     struct hf_error error;
@@ -172,7 +172,7 @@ static int freeze_or_thaw(struct lockctl *ctl, struct hf_request *request)
         lockctl_open(ctl, is_dry, &error) || lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);
     if (!request->out.freezes.count) {
-        lockctl_note("there is no freeze of %s; see lockctl freezes",
+        lockctl_note("there is no freeze of %s; see lockctl ls --frozen",
                      name_of(request->key));
         return hf_err_status(HF_ERR_NOT_HELD);
     }
@@ -201,7 +201,7 @@ int lockctl_freeze(struct lockctl *ctl)
 
     if (!ctl->options.until || !ctl->options.why)
         return lockctl_failf(HF_ERR_USAGE,
-                             "freeze needs --until and --why; jobs that are "
+                             "freeze needs --until and --reason; jobs that are "
                              "refused will show both");
     if (hf_time_parse_future(ctl->options.until, now_ms, &input->until_wall_ms,
                              &error))

@@ -2,7 +2,7 @@
 /*
  * Functions with which other commands of lockctl ask about freezes. A freeze
  * temporarily prevents new jobs from starting if their key has a given prefix.
- * The store must be open for these functions.
+ * The store must be open for these functions, except for freeze_list.
  */
 #ifndef LOCKCTL_FREEZE_H
 #define LOCKCTL_FREEZE_H
@@ -20,5 +20,8 @@ bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to);
 /* Checks that all clusters of the arbiter have the same freezes. Errors: USAGE
  * if a freeze is missing in some cluster; those of lockctl_call. */
 enum hf_err freeze_check_clusters(struct lockctl *ctl, struct hf_error *error);
+
+/* Runs `lockctl ls --frozen`, and returns its exit status. */
+int freeze_list(struct lockctl *ctl);
 
 #endif

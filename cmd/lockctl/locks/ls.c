@@ -8,6 +8,7 @@
 #include "cli/terminal.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/live.h"
 #include "cmd/lockctl/locks/other_users.h"
@@ -140,6 +141,12 @@ int lockctl_ls(struct lockctl *ctl)
 
     if (conflict)
         return lockctl_failf(HF_ERR_USAGE, "%s", conflict);
+    if (ctl->options.lists_freezes && (*operand || ctl->options.sort.is_given))
+        return lockctl_failf(
+            HF_ERR_USAGE,
+            "--frozen lists all freezes; leave out PREFIX and --sort");
+    if (ctl->options.lists_freezes)
+        return freeze_list(ctl);
     if (ctl->options.lists_waiters)
         return waiters_list(ctl, operand);
     if (operand_prefix(ctl, operand, prefix, &error) ||

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockfence pg plan prints the SQL that installs the guard, and lockfence pg
- * init runs it. The *guard* is the set of triggers and functions (pg_guard.sql)
+ * lockfence pg init runs the SQL that installs the guard, or with --dry-run
+ * prints it. The *guard* is the set of triggers and functions (pg_guard.sql)
  * that makes a table refuse writes with stale fencing tokens.
  */
 #include <string.h>
@@ -75,14 +75,6 @@ static enum hf_err make_plan(const struct lockfence_run *run,
     return HF_ERR_OK;
 }
 
-enum hf_err command_pg_plan(const struct lockfence_run *run)
-{
-    char key[HF_KEY_SIZE];
-    enum hf_err err = make_plan(run, key);
-
-    return err ? err : frame_print(run);
-}
-
 /*
  * Append notes on how the guard affects dumps and other tables. If the query
  * for the notes fails, we ignore the error: the guard is already installed, and
@@ -126,6 +118,8 @@ enum hf_err command_pg_init(const struct lockfence_run *run)
     char key[HF_KEY_SIZE];
     enum hf_err err = make_plan(run, key);
 
+    if (!err && run->options->pg.dry_run)
+        return frame_print(run);
     if (!err)
         err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
     if (!err)

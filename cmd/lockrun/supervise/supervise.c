@@ -36,11 +36,11 @@ static const char guardian_reason[] =
 static const char late_reason[] =
     "the lease was about to expire before the command had started";
 static const char max_run_reason[] = "--max-run reached";
-static const char hold_max_reason[] = "hold_max of its class reached";
+static const char class_limit_reason[] = "max_run of its class reached";
 
 static const char *too_long_reason(const struct run *run)
 {
-    return run->options->max_run.is_given ? max_run_reason : hold_max_reason;
+    return run->options->max_run.is_given ? max_run_reason : class_limit_reason;
 }
 
 static enum hf_err record_phase(struct run *run, enum hf_lease_phase phase,

@@ -5,6 +5,6 @@ scope: fleet
 allow: [unix:root, cert:web*]
 reserves: [ledger/*]
 operators: [unix:daemon, group:bin]
-hold_max: 8h
+max_run: 8h
 purpose: correctness
 enforcement: fenced

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl held KEY` tells health checks whether a job on this host holds the
- * key. With --token it tells whether a job on any host holds the key with that
- * token.
+ * `lockctl is-holder KEY` tells health checks whether a job on this host holds
+ * the key. With --token it tells whether a job on any host holds the key with
+ * that token.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -127,7 +127,7 @@ static void use_store_of_job(struct lockctl *ctl)
         ctl->options.store = store;
 }
 
-int lockctl_held(struct lockctl *ctl)
+int lockctl_is_holder(struct lockctl *ctl)
 {
     struct hf_request *show = lockctl_request(ctl, HF_REQUEST_SHOW);
     const char *operand = ctl->opts.operands[0];

@@ -1,33 +1,33 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockctl held` and `lockctl config`.
+# Tests `lockctl is-holder` and `lockctl config`.
 load lockctl
 
 setup() { lockctl_setup; }
 teardown() { lockctl_teardown; }
 
-@test "held exits with 0 while a job of this host holds the key, and with 1 before, elsewhere and after its death" {
+@test "is-holder exits with 0 while a job of this host holds the key, and with 1 before, elsewhere and after its death" {
     a_store
-    run lockctl held t/n/k
+    run lockctl is-holder t/n/k
     [ "$status $output" = '1 t/n/k is not held by this host' ]
     holds a t/n/k
-    run lockctl held t/n/k --json
+    run lockctl is-holder t/n/k --json
     [ "$status $output" = "0 {\"key\":\"t/n/k\",\"held\":true,\"token\":\"$(token_of t/n/k)\"}" ]
     unshare -Uru true || skip 'no user namespaces here'
-    run unshare -Uru sh -c 'hostname elsewhere && lockctl held t/n/k'
+    run unshare -Uru sh -c 'hostname elsewhere && lockctl is-holder t/n/k'
     [ "$status $output" = '1 t/n/k is not held by this host' ]
     kill -9 "$started"
     within 10 gone "$started"
-    run lockctl held t/n/k
+    run lockctl is-holder t/n/k
     [ "$status" = 1 ]
 }
 
-@test "held exits with 2 if the store does not answer, and with 64 for an invalid key" {
-    run lockctl held t/n/k --json --store="unix:$D/none"
+@test "is-holder exits with 2 if the store does not answer, and with 64 for an invalid key" {
+    run lockctl is-holder t/n/k --json --store="unix:$D/none"
     [ "$status" = 2 ]
     [[ ${lines[0]} == 'lockctl: cannot tell: '* ]]
     [ "${lines[1]}" = '{"key":"t/n/k","held":null}' ]
-    run lockctl held 'a b'
+    run lockctl is-holder 'a b'
     [ "$status" = 64 ]
 }
 
@@ -62,42 +62,42 @@ teardown() { lockctl_teardown; }
     lockctl config | grep -Ex 'store +/var/.*/lock.db +default'
 }
 
-@test "held --token: 0 only for the token of a current holder, on whichever host" {
+@test "is-holder --token: 0 only for the token of a current holder, on whichever host" {
     holds a t/n/k
     token=$(token_of t/n/k)
-    run lockctl held t/n/k --token="$token"
+    run lockctl is-holder t/n/k --token="$token"
     [ "$status $output" = "0 t/n/k is held with token $token" ]
-    run lockctl held t/n/k --token="$token" --json
+    run lockctl is-holder t/n/k --token="$token" --json
     [ "$status $output" = "0 {\"key\":\"t/n/k\",\"held\":true,\"token\":\"$token\"}" ]
     for other in $((token - 1)) $((token + 1)); do
-        run lockctl held t/n/k --token="$other"
+        run lockctl is-holder t/n/k --token="$other"
         [ "$status $output" = "1 t/n/k is not held with token $other" ]
     done
     if unshare -Uru true; then
-        unshare -Uru sh -c "hostname elsewhere && lockctl held t/n/k --token=$token"
+        unshare -Uru sh -c "hostname elsewhere && lockctl is-holder t/n/k --token=$token"
     fi
     ends a "$started"
-    run lockctl held t/n/k --token="$token"
+    run lockctl is-holder t/n/k --token="$token"
     [ "$status" = 1 ]
 }
 
-@test "held --token: 64 for invalid arguments, 1 without a store, 2 if the store is unreadable" {
+@test "is-holder --token: 64 for invalid arguments, 1 without a store, 2 if the store is unreadable" {
     for words in 't/n/k --token=x' 't/n/k --token=0x5' 't//k --token=5' 't/n/k --token=5 --or-waiting'; do
-        run lockctl held $words
+        run lockctl is-holder $words
         [ "$status" = 64 ] || { echo "$words: $output"; false; }
     done
-    run lockctl held t/n/k --token=5 --store="$D/none"
+    run lockctl is-holder t/n/k --token=5 --store="$D/none"
     [ "$status" = 1 ]
     [ ! -e "$D/none" ]
     echo 'no database' >"$D/file"
-    run lockctl held t/n/k --token=5 --store="$D/file"
+    run lockctl is-holder t/n/k --token=5 --store="$D/file"
     [ "$status" = 2 ]
 }
 
 # bats test_tags=embedded:files
-@test "in a job, held --token asks the store of that job" {
+@test "in a job, is-holder --token asks the store of that job" {
     cd "$D"
-    asks='cd / && lockctl held "$LOCK_KEY" --token="$LOCK_TOKEN"'
+    asks='cd / && lockctl is-holder "$LOCK_KEY" --token="$LOCK_TOKEN"'
     lockrun --store="$D/other" --key=t/n/k -- sh -c "$asks"
     # In nested jobs, it asks the store of the inner job.
     lockrun --store=./other --key=t/n/k -- lockrun --store=./third --key=t/n/inner -- sh -c "$asks"
