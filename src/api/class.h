@@ -93,8 +93,7 @@ struct hf_class {
     struct hf_waiver waiver;
     /* The template for the key of a job without --key; see hf_key_expand. */
     char key[HF_CLASS_TEMPLATE_SIZE];
-    /* The limits for each namespace (the first segments of a key); 0 means no
-     * limit. */
+    /* The limits for each namespace; 0 means no limit. */
     int64_t quota[HF_QUOTA_KINDS];
     /* Who may acquire locks, and who may force a release. Each is a list of
      * patterns separated by blanks; see hf_names_match. An empty `allow` admits

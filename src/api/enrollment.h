@@ -5,8 +5,7 @@
  * answer of the requests JOIN_TOKEN_* and HOST_*. All times are in milliseconds
  * since 1970. See docs/internals/enrollment.md.
  *
- * The epoch of a store is a counter that is raised after a restore, for
- * example. A join token is valid only in the epoch in which it was made.
+ * A join token is valid only in the epoch in which it was made.
  */
 #ifndef HF_API_ENROLLMENT_H
 #define HF_API_ENROLLMENT_H

@@ -10,16 +10,7 @@
  * or the transport's `cancel` has returned. hf_request_clear frees the memory
  * of the answer. All texts are NUL-terminated.
  *
- * A *session* is a lease together with the holds that are attached to it. A
- * *hold* is a granted lock, and a *share* is a shared hold. A *job* is a key
- * whose runs are recorded (core/job.h). A *class* is the configuration for one
- * kind of lock (api/class.h).
- *
- * The *epoch* is the upper part of a fencing token (api/token.h). It is
- * *advanced*, that is, raised, whenever the store's revisions might repeat, as
- * after a restore. An *arbiter* is the daemon that serves locks over HTTP, and
- * its *trail* is its history of who held which lock. A member that is "not on
- * the wire" is never sent over HTTP.
+ * A member that is "not on the wire" is never sent over HTTP.
  */
 #ifndef HF_API_REQUEST_H
 #define HF_API_REQUEST_H
@@ -93,9 +84,9 @@ struct hf_request_row {
          * Check all rules of the class and the key, but not the state of the
          * store, because that state can change while an ACQUIRE waits. The
          * operation checks the state itself. Both ACQUIRE and EXPECT check that
-         * the store is not sealed (refusing grants after a possible loss of
-         * data). ACQUIRE also checks that the key belongs to this cluster, that
-         * no operator has frozen it, and that the quotas allow the request.
+         * the store is not sealed. ACQUIRE also checks that the key belongs to
+         * this cluster, that no operator has frozen it, and that the quotas
+         * allow the request.
          */
         HF_RULES_LOCK,
         /*
@@ -771,8 +762,8 @@ struct hf_audit_position {
 };
 
 /*
- * The position at which a page of runs (attempts of jobs to use a key;
- * api/run.h) ends. Only the arbiter that returned this cursor can interpret it.
+ * The position at which a page of runs (api/run.h) ends. Only the arbiter that
+ * returned this cursor can interpret it.
  */
 struct hf_trail_cursor {
     uint64_t id;
@@ -781,9 +772,7 @@ struct hf_trail_cursor {
 
 /*
  * The input of TRAIL, which queries the trail; see docs/internals/trail.md. The
- * answer has either single changes, or *runs*. A run is one attempt of a job to
- * use a key, from its wait to its release. A *gap* is a period whose changes
- * are missing from the trail.
+ * answer has either single changes, or runs.
  *
  * The request's `key` is a prefix. If the request's `whole` is set, `key` is
  * one whole key instead. Only that key and the keys derived from it, such as
@@ -836,8 +825,7 @@ struct hf_trail_out {
     /* The trail has recorded the store's changes up to this time; 0 if that is
      * not known. */
     int64_t whole_ms;
-    /* How much of the requested period lies in gaps, that is, in periods whose
-     * changes the trail has missed. */
+    /* How much of the requested period lies in gaps. */
     int64_t missing_ms;
     /* When the trail's last gap ended; 0 if it has no gap. */
     int64_t gap_ms;
@@ -1104,9 +1092,8 @@ struct hf_revocation {
 };
 
 /*
- * The head record, which describes the last change of the policy (the classes,
- * the people and the revocations). Each write of the policy also writes this
- * record; see docs/internals/policy.md.
+ * The head record, which describes the last change of the policy. Each write of
+ * the policy also writes this record; see docs/internals/policy.md.
  */
 #define HF_POLICY_PATH "holdfast/policy/"
 #define HF_POLICY_HEAD_PATH HF_POLICY_PATH "head"

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An audit trail is the history of who held which lock. Each of its rows is a
- * change to a key, or a fact about the trail itself, such as a *gap* (a period
- * whose changes were lost). A row's JSON line uses the same names as `lockctl
+ * Each row of an audit trail is a change to a key, or a fact about the trail
+ * itself, such as a gap. A row's JSON line uses the same names as `lockctl
  * watch --json`, so audit/change.c can read both. lockaudit(1), "Rows",
  * describes the members.
  */
@@ -172,9 +171,9 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
  * the first change, or 0. All times in the arbiter's trail then agree with its
  * own clock.
  *
- * Do not use this function for the embedded store (the SQLite database that
- * tools use without an arbiter). That store deletes a dead holder's record only
- * after later changes, so its changes are not in the order of their times.
+ * Do not use this function for the embedded store. That store deletes a dead
+ * holder's record only after later changes, so its changes are not in the order
+ * of their times.
  */
 void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row);
 

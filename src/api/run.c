@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A run is one attempt of one job to use a key. This file has the JSON fields
- * of a run, and the values that are derived from a run; see api/run.h. */
+/* This file has the JSON fields of a run, and the values that are derived from
+ * a run; see api/run.h. */
 #include "api/run.h"
 
 #include <string.h>

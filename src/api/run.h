@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A run is one attempt of one job to use a key. It may wait, it may hold the
- * key, and it ends. These are its three *steps*. The history of the locks (the
- * trail) stores each run as one self-contained row of the table `runs`
- * (audit/history.h). lockaudit(1), "Tables", describes the columns.
+ * key, and it ends. These are its three *steps*. The trail stores each run as
+ * one self-contained row of the table `runs` (audit/history.h). lockaudit(1),
+ * "Tables", describes the columns.
  */
 #ifndef HF_API_RUN_H
 #define HF_API_RUN_H

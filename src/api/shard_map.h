@@ -44,8 +44,7 @@ struct hf_map_record {
     /* During a move, the new map; otherwise empty. */
     struct hf_map next;
     /* The move in progress brings the cluster new keys. The cluster must then
-     * raise its epoch (the upper part of every fencing token), so that the
-     * fencing tokens of those keys keep rising. */
+     * raise its epoch, so that the fencing tokens of those keys keep rising. */
     bool gains;
     uint32_t epoch; /* The cluster's epoch when the last move began. */
     uint8_t ids[8]; /* A hash of the store ids of the clusters in both maps. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The archive is an append-only sink (a place that stores the rows of an audit
- * trail, see sink.h). It is a hash chain of files, called segments, in a folder
- * or in S3. A row is appended only if it comes after the last row that the
- * archive has from the same store; other rows are ignored. Reading verifies the
- * hashes of whatever it reads. See docs/internals/archive.md.
+ * The archive is an append-only sink (see sink.h). It is a hash chain of files,
+ * called segments, in a folder or in S3. A row is appended only if it comes
+ * after the last row that the archive has from the same store; other rows are
+ * ignored. Reading verifies the hashes of whatever it reads. See
+ * docs/internals/archive.md.
  */
 #ifndef HF_AUDIT_ARCHIVE_H
 #define HF_AUDIT_ARCHIVE_H

@@ -252,8 +252,8 @@ enum hf_err hf_audit_check_step(struct hf_audit_check *check,
         key->gaps = check->gaps;
     }
     /*
-     * Revisions may go back if the epoch (the upper part of the token) has
-     * risen, because the key may have moved to another etcd cluster.
+     * Revisions may go back if the epoch has risen, because the key may have
+     * moved to another etcd cluster.
      */
     if (change->at_revision && change->at_revision < key->revision &&
         hf_token_epoch(change->token) <= hf_token_epoch(key->token))

@@ -5,7 +5,7 @@
  * The input is the rows of a history of locks, for the keys that a query asks
  * about. The rows may come from several lock stores, because keys can move from
  * one store to another. A time is covered if the history lacks no changes from
- * that time. A gap is a period whose changes are missing.
+ * that time.
  */
 #include "audit/coverage.h"
 

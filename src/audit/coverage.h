@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Finds the times about which a history of locks says nothing certain: before
- * its first row, after its last row, in its gaps (periods whose changes are
- * missing), and where a clock has stepped (jumped). All other times are called
- * covered. The rows may come from several lock stores; the id of a store is
- * called its lineage. Does no I/O.
+ * its first row, after its last row, in its gaps, and where a clock has stepped
+ * (jumped). All other times are called covered. The rows may come from several
+ * lock stores; the id of a store is called its lineage. Does no I/O.
  */
 #ifndef HF_AUDIT_COVERAGE_H
 #define HF_AUDIT_COVERAGE_H
@@ -33,8 +32,8 @@ struct hf_coverage {
  */
 int64_t hf_coverage_add(struct hf_coverage *coverage,
                         const struct hf_audit_row *row);
-/* Add a run (one wait or hold, api/run.h) instead of the separate changes that
- * it consists of. All gaps must have been added before. */
+/* Add a run (api/run.h) instead of the separate changes that it consists of.
+ * All gaps must have been added before. */
 void hf_coverage_add_run(struct hf_coverage *coverage,
                          const struct hf_run *run);
 

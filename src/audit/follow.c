@@ -3,10 +3,9 @@
  * Copies the changes of a store into a sink, in batches; see follow.h.
  *
  * The sink stores the rows of an audit trail. Most rows are changes of keys.
- * The others describe the trail itself; for example, a "missed" row marks a gap
- * (lost changes), and an "epoch" row marks a new epoch. The epoch is the upper
- * part of every fencing token, and is raised when the store's revisions might
- * repeat, as after a restore. The cursor records how far the copying has come.
+ * The others describe the trail itself; for example, a "missed" row marks a
+ * gap, and an "epoch" row marks a new epoch. The cursor records how far the
+ * copying has come.
  */
 #include "audit/follow.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Copies the changes of one store into a sink, which stores the rows of an
- * audit trail (sink.h). An arbiter uses this to write its audit trail, and
- * `lockaudit tail` uses it to copy from the embedded store.
- * docs/internals/audit-tail.md explains why each change arrives exactly once.
+ * Copies the changes of one store into a sink (sink.h). An arbiter uses this to
+ * write its audit trail, and `lockaudit tail` uses it to copy from the embedded
+ * store. docs/internals/audit-tail.md explains why each change arrives exactly
+ * once.
  */
 #ifndef HF_AUDIT_FOLLOW_H
 #define HF_AUDIT_FOLLOW_H
@@ -75,10 +75,9 @@ struct hf_follow {
     /* The sink has all changes up to this state of the store. */
     struct hf_follow_store_state whole;
     struct hf_follow_store_state latest; /* the state that was read last */
-    /* `sealed_ms` is when the store was last found to be unused or sealed
-     * (granting nothing until its epoch is raised), or 0. `sealed_epoch` is the
-     * store's epoch at that time, so every higher epoch began after
-     * `sealed_ms`. */
+    /* `sealed_ms` is when the store was last found to be unused or sealed, or
+     * 0. `sealed_epoch` is the store's epoch at that time, so every higher
+     * epoch began after `sealed_ms`. */
     int64_t sealed_ms;
     uint32_t sealed_epoch;
     struct hf_follow_cursor cursor;

@@ -8,8 +8,7 @@
  * the design.
  *
  * Each change has a position: epoch, lineage (the id of the store that made the
- * change), revision, and index within the revision. A gap is a stretch of time
- * whose changes are not known.
+ * change), revision, and index within the revision.
  *
  * All calls block. The errors are UNAVAILABLE, NOSPACE, DENIED, DAMAGED, USAGE
  * and NOMEM, and `error` must not be NULL. After an error the history can only

@@ -7,9 +7,8 @@
  * no rows, so a caller needs to check only the result of hf_history_finish.
  *
  * A history keeps its changes in two tables. A row of `runs` is one attempt of
- * a job to use a key. A row of `events` is any other fact, such as a gap (a
- * period whose changes are missing). A position says where a change belongs in
- * the order of all changes.
+ * a job to use a key. A row of `events` is any other fact, such as a gap. A
+ * position says where a change belongs in the order of all changes.
  */
 #ifndef HF_AUDIT_HISTORY_DB_H
 #define HF_AUDIT_HISTORY_DB_H

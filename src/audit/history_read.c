@@ -6,12 +6,10 @@
  *
  * The table `runs` has a row for each attempt of a job to use a key. A run has
  * up to three steps (queued, granted, ended), each of which was one change in
- * the lock store. The table `events` has all other changes, and the gaps
- * (periods whose changes are missing). Changes are ordered by position. A
- * position consists of the epoch (the upper part of fencing tokens), the
+ * the lock store. The table `events` has all other changes, and the gaps.
+ * Changes are ordered by position. A position consists of the epoch, the
  * lineage (the id of the store that made the change), the revision, and an
- * index within the revision. The trail is the history that an arbiter keeps,
- * and TRAIL is the request that reads it.
+ * index within the revision.
  */
 #include "audit/history_read.h"
 

@@ -22,8 +22,8 @@ void hf_history_last_change(struct hf_history *history, const char *lineage,
                             struct hf_audit_row *row);
 
 /*
- * An arbiter's history (its trail) may have the changes of several stores, one
- * store after another. Find the last change of the most recent of these stores.
+ * An arbiter's trail may have the changes of several stores, one store after
+ * another. Find the last change of the most recent of these stores.
  */
 void hf_history_newest(struct hf_history *history, struct hf_audit_row *row);
 

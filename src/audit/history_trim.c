@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Deletes the oldest rows of an arbiter's trail (its history of locks). Rows
- * are ordered by their position in the store's sequence of changes, not by
- * their time. A row is either a run (one attempt of a job to use a key) or an
- * event (any other fact). A run is deleted when its end is among the oldest
- * changes. An event that marks a gap takes the place of the deleted rows, so
- * that nobody concludes that nothing happened in that time.
+ * Deletes the oldest rows of an arbiter's trail. Rows are ordered by their
+ * position in the store's sequence of changes, not by their time. A row is
+ * either a run or an event (any other fact). A run is deleted when its end is
+ * among the oldest changes. An event that marks a gap takes the place of the
+ * deleted rows, so that nobody concludes that nothing happened in that time.
  */
 #include <string.h>
 #include <sys/param.h>

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Folds the changes of a store into the tables of a history (history.h). A
- * change that begins or continues a run (one attempt of a job to use a key) is
- * stored in the row of that run, which is found by key, token and grant id. Any
- * other change is stored as an event.
+ * change that begins or continues a run is stored in the row of that run, which
+ * is found by key, token and grant id. Any other change is stored as an event.
  *
- * A gap is a period whose changes are missing. The epoch is the upper part of
- * every fencing token, and is raised when the store's revisions might repeat,
- * as after a restore. A run is "final" once no later change can correct its
- * end, and "unfinished" until then.
+ * A run is "final" once no later change can correct its end, and "unfinished"
+ * until then.
  */
 #include <string.h>
 #include <sys/param.h>

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Chooses the kind of sink (a place that stores an audit trail) from the scheme
- * of its URL.
+ * Chooses the kind of sink from the scheme of its URL.
  */
 #include "audit/sink.h"
 

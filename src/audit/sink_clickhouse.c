@@ -293,10 +293,9 @@ static void clickhouse_close(struct hf_sink *sink)
 }
 
 /*
- * A view with one row for each run (one attempt of a job to use a key) whose
- * end the store has reported, with the columns and states of api/run.h. It
- * needs no join, because the change that ends a run has everything that is
- * known about the run.
+ * A view with one row for each run whose end the store has reported, with the
+ * columns and states of api/run.h. It needs no join, because the change that
+ * ends a run has everything that is known about the run.
  */
 static const char runs_view[] =
     "CREATE VIEW IF NOT EXISTS holdfast_runs AS SELECT `key`, multiIf("

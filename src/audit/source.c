@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads the history of locks for a query; see source.h. There are three
- * sources. A sink is a copy of the history that `lockaudit tail` has made. A
- * trail is the history that an arbiter keeps for one cluster, and is read with
- * TRAIL requests. The embedded store is a local SQLite lock store, and is read
- * with WATCH requests.
+ * sources: a sink, a trail and the embedded store. A trail is for one cluster,
+ * and is read with TRAIL requests. The embedded store is read with WATCH
+ * requests.
  *
  * The window is the time range that the query asks about. To emit a row is to
- * pass it to the caller. A gap is a period whose changes are missing, and a run
- * is one attempt of a job to use a key.
+ * pass it to the caller.
  */
 #include "audit/source.h"
 
@@ -423,9 +421,8 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
         err = error->code;
     }
     /*
-     * A trail does not reach to the present while the store is sealed, that is,
-     * grants nothing until its epoch is raised: the trail then gets no more
-     * changes, although holds still end.
+     * A trail does not reach to the present while the store is sealed: the
+     * trail then gets no more changes, although holds still end.
      */
     source->is_current =
         out->is_current && !source->away.code && !store->sealed;
@@ -601,8 +598,8 @@ static enum hf_err read_store(struct reading *reading, struct hf_error *error)
                           : read_changes(reading, error);
 
     /*
-     * Do not report the current holds if the store is sealed (waiting for its
-     * epoch to be raised), because such a store may have lost its last changes.
+     * Do not report the current holds if the store is sealed, because such a
+     * store may have lost its last changes.
      */
     if (err || !source->is_current || !source->window ||
         reading->epoch.out.epoch.sealed)

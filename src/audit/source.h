@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads the past of a key or prefix, for lockctl and lockaudit. It first reads
- * the rows of a sink (a copy that `lockaudit tail` has made), if there is one,
- * and then the later rows from an arbiter's trail (the history that the arbiter
- * keeps) or from the embedded store (a local SQLite lock store). It never reads
- * etcd's own history, because that would stall the locks. See "Questions" in
+ * the rows of a sink, if there is one, and then the later rows from an
+ * arbiter's trail or from the embedded store. It never reads etcd's own
+ * history, because that would stall the locks. See "Questions" in
  * docs/internals/archive.md.
  */
 #ifndef HF_AUDIT_SOURCE_H

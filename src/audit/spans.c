@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Turns runs into the spans that overlap a time range; see spans.h. A run is
- * one attempt of a job to use a key. A span is a period in which a key was held
- * or waited for, or a gap: a period about which nothing certain is known.
+ * Turns runs into the spans that overlap a time range; see spans.h.
  *
  * The time of a change is "unconfirmed" if the arbiter read the change so late
  * that its own clock gives only wide bounds for that time.

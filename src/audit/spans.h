@@ -2,9 +2,9 @@
 /*
  * Collects the spans that overlap a window of time. A span is a stretch of time
  * in which a key was held or waited for, or a gap, about which nothing certain
- * is known. Changes and runs (attempts of a job to use a key) from any source
- * go into a temporary history (audit/history.h), whose runs are then cut into
- * spans. audit/coverage.h finds the gaps.
+ * is known. Changes and runs from any source go into a temporary history
+ * (audit/history.h), whose runs are then cut into spans. audit/coverage.h finds
+ * the gaps.
  */
 #ifndef HF_AUDIT_SPANS_H
 #define HF_AUDIT_SPANS_H

@@ -2,9 +2,7 @@
 /*
  * Decides whether a key was held at some time; see who.h.
  *
- * The window is the time range in question. The input is a list of spans. A
- * span is a period in which a key was held or waited for, or a gap, about which
- * the history says nothing certain.
+ * The window is the time range in question. The input is a list of spans.
  */
 #include "audit/who.h"
 

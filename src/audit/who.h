@@ -17,9 +17,8 @@ enum hf_who_answer { HF_WHO_HELD, HF_WHO_FREE, HF_WHO_UNKNOWN };
  */
 enum hf_who_answer hf_who_decide(const struct hf_source *source);
 /*
- * Return whether the span (the period of a hold or wait) may lie wholly outside
- * of the time range spans->window: it may have ended before the window, or
- * begun after it.
+ * Return whether the span may lie wholly outside of the time range
+ * spans->window: it may have ended before the window, or begun after it.
  */
 bool hf_who_is_uncertain(const struct hf_spans *spans,
                          const struct hf_audit_span *span);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gives access to the individual arbiters (lock servers) behind a transport.
- * Any arbiter can answer a request about locks. But each keeps its own trail
- * (history) and its own count of refused attempts, so some tools must ask all
- * of them. */
+/* Gives access to the individual arbiters behind a transport. Any arbiter can
+ * answer a request about locks. But each keeps its own trail and its own count
+ * of refused attempts, so some tools must ask all of them. */
 #ifndef HF_CLIENT_ARBITERS_H
 #define HF_CLIENT_ARBITERS_H
 

@@ -6,10 +6,9 @@
  * was stalled. */
 #define LATE hf_span_ms(20)
 /* The bounds for how long a renewal may block. The minimum applies even when
- * SIGTERM is due sooner. The minimum is below 100 ms because the guardian (the
- * process that ends the job if lockrun does not) sends SIGTERM itself when that
- * signal is 100 ms overdue. The maximum is short because this process handles
- * no signals while a renewal blocks. */
+ * SIGTERM is due sooner. The minimum is below 100 ms because the guardian sends
+ * SIGTERM itself when that signal is 100 ms overdue. The maximum is short
+ * because this process handles no signals while a renewal blocks. */
 #define BLOCK_MIN hf_span_ms(50)
 #define BLOCK_MAX hf_span_ms(1000)
 

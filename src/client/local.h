@@ -27,8 +27,7 @@ const char *hf_local_trace(struct hf_transport *transport);
  * The following functions are for a process that has only the state file of a
  * session (the file that describes its lease, see hf_session_state_fd), and
  * that may outlive the process that opened the session. An example is the
- * guardian, which ends the job if lockrun dies. These functions do not block,
- * and do not read the database.
+ * guardian. These functions do not block, and do not read the database.
  */
 enum hf_local_lease {
     /* No other process has the key, although the lease may have expired. */

@@ -9,10 +9,8 @@
  * "settle" is to find out for certain whether a write with an unknown outcome
  * was committed. docs/internals/core.md explains the transactions.
  *
- * A share is a shared hold. The epoch
- * record stores the current epoch, the upper part of every fencing token. The
- * grant id identifies the request; if the client sends the request again, each
- * copy has the same grant id.
+ * The grant id identifies the request; if the client sends the request again,
+ * each copy has the same grant id.
  */
 #ifndef HF_CORE_ACQUIRE_H
 #define HF_CORE_ACQUIRE_H

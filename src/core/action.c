@@ -45,8 +45,8 @@ bool hf_action_is_event(const struct hf_change *change)
 }
 
 /*
- * A policy change writes no action record, because the policy (the set of lock
- * classes) is stored with a head record that already says who changed what.
+ * A policy change writes no action record, because the policy is stored with a
+ * head record that already says who changed what.
  */
 static enum hf_err decode_policy(const struct hf_record *record,
                                  struct hf_event *event)

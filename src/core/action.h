@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The record "action" describes an operator's most recent change to something
- * other than a hold, such as a freeze (a ban on new grants of some keys). The
- * transaction that makes the change also puts the record, and the next action
- * overwrites the record. No decision depends on it. It exists so that WATCH
- * reports the change, and the change thus reaches the audit trail. Private to
- * the core.
+ * other than a hold, such as a freeze. The transaction that makes the change
+ * also puts the record, and the next action overwrites the record. No decision
+ * depends on it. It exists so that WATCH reports the change, and the change
+ * thus reaches the audit trail. Private to the core.
  */
 #ifndef HF_CORE_ACTION_H
 #define HF_CORE_ACTION_H
@@ -25,8 +24,7 @@ enum hf_err hf_action_encode(const struct hf_op *op, enum hf_event_kind kind,
 
 /*
  * Return whether this change in the store puts the action record, or the head
- * record of the policy (the set of lock classes). The head record says who
- * changed the policy.
+ * record of the policy. The head record says who changed the policy.
  */
 bool hf_action_is_event(const struct hf_change *change);
 

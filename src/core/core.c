@@ -5,8 +5,7 @@
  *
  * An operation is the state machine that handles one request. A step is one
  * call of hf_core_step, which handles one event. Many operations first have to
- * wait until the core has read the epoch record, which stores the epoch (the
- * upper part of every fencing token).
+ * wait until the core has read the epoch record.
  */
 #include "core/core.h"
 
@@ -557,9 +556,8 @@ static void resume_blocked_ops(struct hf_core *core)
         else
             hf_op_start(op);
     }
-    /* Do not cache that the store is sealed (grants nothing until an operator
-     * raises the epoch). Later requests must read the epoch record again, since
-     * an operator may have raised the epoch by then. */
+    /* Do not cache that the store is sealed. Later requests must read the epoch
+     * record again, since an operator may have raised the epoch by then. */
     if (core->seal.sealed)
         hf_seal_forget(core);
 }

@@ -11,7 +11,7 @@
  * event.
  *
  * The core runs either inside a tool such as lockrun, for that one client, or
- * inside an arbiter, the daemon that serves many clients.
+ * inside an arbiter.
  */
 #ifndef HF_CORE_CORE_H
 #define HF_CORE_CORE_H
@@ -31,8 +31,8 @@ struct hf_core;
 
 struct hf_core_options {
     struct hf_store_traits traits;
-    /* If set, the core never raises the epoch (the upper part of every fencing
-     * token) by itself, and never creates the record that stores the epoch. */
+    /* If set, the core never raises the epoch by itself, and never creates the
+     * record that stores the epoch. */
     bool read_only;
     /* If the store has not answered a request after this time, the core cancels
      * it and treats its outcome as unknown. */
@@ -68,8 +68,8 @@ struct hf_core_classes {
     const struct hf_class *const *list;
     size_t count;
     /* The next two members are set only in an arbiter. */
-    /* The timestamp that identifies the version of the policy (the set of all
-     * classes) from which these classes come; see core/stamp.h. */
+    /* The timestamp that identifies the version of the policy from which these
+     * classes come; see core/stamp.h. */
     int64_t at_ms;
     /* The longest TTL that this policy or an earlier one has allowed. */
     int64_t ttl_max_ms;

@@ -2,10 +2,9 @@
 /*
  * A freeze stops new grants of the keys below a prefix until a given time. One
  * record in the store lists all freezes. The core reads it together with the
- * epoch record, which stores the upper part of the fencing tokens. Every grant
- * is conditional on the epoch record being unchanged. So each change of the
- * list also rewrites the epoch record, which makes grants notice the change;
- * see docs/internals/limits.md. Private to the core.
+ * epoch record. Every grant is conditional on the epoch record being unchanged.
+ * So each change of the list also rewrites the epoch record, which makes grants
+ * notice the change; see docs/internals/limits.md. Private to the core.
  */
 #ifndef HF_CORE_FREEZE_H
 #define HF_CORE_FREEZE_H

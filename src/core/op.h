@@ -13,9 +13,8 @@
  * for example to release a key that it may have acquired. An arbiter leaves
  * such a hold to its session; see hf_acquire_granted.
  *
- * The epoch record stores the epoch, the upper part of every fencing token. A
- * share is a shared hold, a row is a waiter's record in the queue of a key, and
- * a path is the key of a record in the store.
+ * A row is a waiter's record in the queue of a key, and a path is the key of a
+ * record in the store.
  */
 #ifndef HF_CORE_OP_H
 #define HF_CORE_OP_H

@@ -10,11 +10,9 @@
  * fail its condition. What the second transaction reads is therefore final.
  * Waiting in the queue is in op_wait.c.
  *
- * "We" are the client. The epoch record stores the epoch, the upper part of
- * every fencing token. A share is a shared
- * hold, and a row is a waiter's record in the queue. The grant id identifies
- * the request; if the client sends the request again, each copy has the same
- * grant id.
+ * "We" are the client. A row is a waiter's record in the queue. The grant id
+ * identifies the request; if the client sends the request again, each copy has
+ * the same grant id.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -561,10 +559,10 @@ bool hf_acquire_handle_stale(struct hf_op *op,
 
     if (!hf_seal_agrees(op->core, seen->epoch)) {
         hf_trace(op, "tried again: the epoch has changed");
-        /* Every freeze (an operator's ban on grants) rewrites the epoch record.
-         * A series of freezes could thus use up our retries and fail the
-         * request, although the store works. To prevent that, reset the count
-         * of retries whenever the record is newer than the last one seen. */
+        /* Every freeze rewrites the epoch record. A series of freezes could
+         * thus use up our retries and fail the request, although the store
+         * works. To prevent that, reset the count of retries whenever the
+         * record is newer than the last one seen. */
         if (seen->epoch && seen->epoch->changed > op->u.acquire.epoch_seen) {
             op->u.acquire.epoch_seen = seen->epoch->changed;
             op->u.acquire.retries = 0;

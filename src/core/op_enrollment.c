@@ -116,8 +116,8 @@ static enum hf_enrollment_state token_state(const struct hf_op *op,
         return HF_ENROLLMENT_REVOKED;
     /*
      * A restore of the store may have undone the uses or the revocation of a
-     * join token. Every restore leads to a new epoch (the upper part of fencing
-     * tokens). So a join token is valid only in the epoch in which it was made.
+     * join token. Every restore leads to a new epoch. So a join token is valid
+     * only in the epoch in which it was made.
      */
     if (token->epoch != op->core->seal.epoch)
         return HF_ENROLLMENT_VOID;

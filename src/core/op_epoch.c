@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * EPOCH_SHOW and EPOCH_ADVANCE. An advance raises the epoch, the upper part of
- * all fencing tokens. It first seals the store, so that nothing is granted or
- * renewed any more. It then waits until the last lease that a holder may still
- * rely on has expired. Finally, in one transaction, it writes the new epoch
- * record and deletes all holds, shares, waiters, sessions and
- * open force requests. If the advance is interrupted, the store stays sealed
- * until the advance is repeated.
+ * EPOCH_SHOW and EPOCH_ADVANCE. An advance raises the epoch. It first seals the
+ * store, so that nothing is granted or renewed any more. It then waits until
+ * the last lease that a holder may still rely on has expired. Finally, in one
+ * transaction, it writes the new epoch record and deletes all holds, shares,
+ * waiters, sessions and open force requests. If the advance is interrupted, the
+ * store stays sealed until the advance is repeated.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -343,10 +343,9 @@ static void approve(struct hf_op *op)
         !find_hold(op, force->hold.token, force->hold.who.session, &hold))
         return;
     force->hold = hold;
-    /* Delete the hold at once only if its class had a fence (a resource that
-     * refuses outdated tokens) when the force-release was requested, and still
-     * has. Otherwise only revoke the session, which keeps the key taken until
-     * the job has stopped. */
+    /* Delete the hold at once only if its class had a fence when the
+     * force-release was requested, and still has. Otherwise only revoke the
+     * session, which keeps the key taken until the job has stopped. */
     force->fenced =
         force->fenced && hf_policy_is_fenced(op, hold.who.class_name);
     snprintf(digits, sizeof(digits), "%06" PRIu64, hold.token % 1000000);

@@ -4,9 +4,9 @@
  * the keys below a prefix until a given time, and THAW lifts it. One record
  * lists all freezes.
  *
- * A change of that list also rewrites the epoch record, which stores the upper
- * part of the fencing tokens. Every grant is conditional on the epoch record,
- * so a grant that was decided before the freeze cannot commit after it.
+ * A change of that list also rewrites the epoch record. Every grant is
+ * conditional on the epoch record, so a grant that was decided before the
+ * freeze cannot commit after it.
  *
  * The change is itself conditional on the epoch record being unchanged. That
  * makes it safe to repeat after an unknown outcome: whichever write commits

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * MAP_SHOW and MAP_MOVE: read and change the shard map record of one etcd
- * cluster. The shard map says which keys each cluster serves, and a move
- * changes it from one assignment of keys to another. Each change of the map
- * also rewrites the epoch record, which stores the upper part of the fencing
- * tokens. Every grant is conditional on the epoch record, so a grant that was
- * decided according to an older map cannot commit, whichever arbiter has sent
- * it.
+ * cluster. A move changes the map from one assignment of keys to another. Each
+ * change of the map also rewrites the epoch record. Every grant is conditional
+ * on the epoch record, so a grant that was decided according to an older map
+ * cannot commit, whichever arbiter has sent it.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * QUOTA_LIST: list the namespaces (the first two segments of a key) that have a
- * quota, and how much of it they use. The list has the namespaces that this
- * core remembers, and those that occur in the first page of holds and waiters
- * read from the store. That page is read in the order of paths, because reading
- * by age would make etcd sort all records.
+ * QUOTA_LIST: list the namespaces that have a quota, and how much of it they
+ * use. The list has the namespaces that this core remembers, and those that
+ * occur in the first page of holds and waiters read from the store. That page
+ * is read in the order of paths, because reading by age would make etcd sort
+ * all records.
  */
 #include <stdlib.h>
 #include <string.h>

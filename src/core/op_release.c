@@ -6,7 +6,7 @@
  *
  * If somebody waits, the release of an exclusive hold is normally a hand-off:
  * the same transaction puts the hold of the next waiter. After the release of
- * the last share (shared hold), a second transaction makes the hand-off.
+ * the last share, a second transaction makes the hand-off.
  *
  * A hand-off must not give the key to a waiter whose lease has ended. So it
  * requires the waiter's row (its record in the queue) to be unchanged. The row
@@ -147,12 +147,11 @@ static void start_sweep(const struct hf_op *op)
  * Read the hold before releasing it. A release begins with this read in three
  * cases.
  *
- * The first case is that the current epoch (the upper part of fencing tokens)
- * is unknown, or is not the token's. The token may still be valid, because a
- * local store can raise its epoch and keep the holds. But a matching revision
- * then does not prove that the token belongs to this hold, since revisions can
- * repeat in different epochs. So the epoch in the hold's record must be
- * compared with the token's.
+ * The first case is that the current epoch is unknown, or is not the token's.
+ * The token may still be valid, because a local store can raise its epoch and
+ * keep the holds. But a matching revision then does not prove that the token
+ * belongs to this hold, since revisions can repeat in different epochs. So the
+ * epoch in the hold's record must be compared with the token's.
  *
  * The second case is a release in an arbiter, unless use_cached_hold succeeds.
  * Other clients of an arbiter can know the token, so the record must show that

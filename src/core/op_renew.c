@@ -3,9 +3,8 @@
  * RENEW: send a keepalive for the session's lease, and then read. A successful
  * keepalive does not prove that the holds still exist, because a store may
  * accept it for a lease that is being revoked. So the answer depends on a later
- * read of the epoch record (which stores the upper part of the fencing tokens),
- * the session record and the holds. The client counts its deadline from before
- * the keepalive was sent.
+ * read of the epoch record, the session record and the holds. The client counts
+ * its deadline from before the keepalive was sent.
  *
  * The store answers a keepalive with a version number (lease_version in
  * store/store.h). If that number is not 0 and is the same as at an earlier

@@ -26,8 +26,8 @@ static void open_start(struct hf_op *op)
     class = hf_policy_class(op);
     in = &op->request->in.open;
 
-    /* In an arbiter the session id contains the epoch (the upper part of
-     * fencing tokens), so the epoch must be known first. */
+    /* In an arbiter the session id contains the epoch, so the epoch must be
+     * known first. */
     if (!class || (op->core->options.in_arbiter && !hf_seal_require_known(op)))
         return;
     op->u.open_ttl_ms = in->ttl_ms ? in->ttl_ms : class->ttl_default_ms;

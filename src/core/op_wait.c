@@ -175,8 +175,7 @@ void hf_wait_enqueued(struct hf_op *op)
         hf_acquire_report_blocker(op, &seen);
     acquire->saw_free = is_our_turn(op, &seen);
     if (acquire->saw_free)
-        /* This checks that the store is not sealed (refusing all grants until
-         * its epoch is raised), and then polls. */
+        /* This checks that the store is not sealed, and then polls. */
         hf_acquire_next_step(op);
     else
         hf_wait_sleep(op);
@@ -618,9 +617,8 @@ void hf_wait_left(struct hf_op *op)
         return;
     }
     if (revision) {
-        /* The key was granted, but the epoch (the upper part of the fencing
-         * token) has changed meanwhile, so we cannot compute the token. The
-         * hold ends when the session does. */
+        /* The key was granted, but the epoch has changed meanwhile, so we
+         * cannot compute the token. The hold ends when the session does. */
         if (op->request)
             op->request->unsettled = true;
         hf_op_fail(op, HF_ERR_SEALED, "the epoch changed during the wait");

@@ -4,9 +4,9 @@
  * identity of its client; see core/policy.h. Also makes and checks the session
  * ids and grant ids of an arbiter.
  *
- * A class is the configuration for one kind of lock. It lists the clients that
- * may use it (`allow`) and its operators. It may also reserve keys, which can
- * then be locked only through a class that reserves them.
+ * A class lists the clients that may use it (`allow`) and its operators. It may
+ * also reserve keys, which can then be locked only through a class that
+ * reserves them.
  */
 #include <stdio.h>
 #include <string.h>
@@ -35,10 +35,9 @@ static uint8_t ttl_level(int64_t ttl_ms)
 
 /*
  * The layout of an arbiter's session id, as offsets in hex digits. It has the
- * lease, the TTL as compressed by ttl_level, the epoch (the upper part of
- * fencing tokens) in which the session was opened, and a keyed hash. The hash
- * also covers the client's identity and secret, and so proves that an arbiter
- * issued the id to that client.
+ * lease, the TTL as compressed by ttl_level, the epoch in which the session was
+ * opened, and a keyed hash. The hash also covers the client's identity and
+ * secret, and so proves that an arbiter issued the id to that client.
  */
 enum { ID_LEVEL = 16, ID_EPOCH = 18, ID_PROOF = 22, ID_DIGITS = 32 };
 
@@ -701,9 +700,8 @@ static bool allows_lock(struct hf_op *op, const struct hf_class *class)
 
 /*
  * Check the rules that depend on the state of the store. The store must not be
- * sealed (waiting for a new epoch), this cluster must serve the key, the key
- * must not be frozen by an operator, and the request must be within the rate
- * limit.
+ * sealed, this cluster must serve the key, the key must not be frozen by an
+ * operator, and the request must be within the rate limit.
  */
 static bool allows_now(struct hf_op *op, const struct hf_class *class)
 {

@@ -61,10 +61,10 @@ bool hf_policy_is_of_earlier_epoch(const struct hf_core *core,
                                    const char *session);
 
 /*
- * Return whether this session has certainly ended because the epoch (the upper
- * part of fencing tokens) was raised after the session was opened. Always false
- * on SQLite, which can raise its epoch without ending sessions. There the
- * caller must check whether the session record still exists.
+ * Return whether this session has certainly ended because the epoch was raised
+ * after the session was opened. Always false on SQLite, which can raise its
+ * epoch without ending sessions. There the caller must check whether the
+ * session record still exists.
  */
 bool hf_policy_has_outlived_epoch(const struct hf_core *core,
                                   const char *session);
@@ -81,8 +81,8 @@ bool hf_policy_allows_person(struct hf_op *op);
  */
 bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force);
 
-/* Check that the client may set or lift a freeze (a ban on new grants) for the
- * prefix of its request. */
+/* Check that the client may set or lift a freeze for the prefix of its
+ * request. */
 bool hf_policy_allows_freeze(struct hf_op *op);
 
 /* Return whether the client is root, or an operator of any class. */
@@ -123,10 +123,9 @@ bool hf_policy_has_valid_key(struct hf_op *op);
 const struct hf_class *hf_policy_class(struct hf_op *op);
 
 /*
- * Check that the shard map, which assigns keys to etcd clusters, allows this
- * cluster to accept a new holder or waiter for the key. For an ACQUIRE in an
- * arbiter, this function also calls hf_policy_still_allows. The epoch must be
- * known.
+ * Check that the shard map allows this cluster to accept a new holder or waiter
+ * for the key. For an ACQUIRE in an arbiter, this function also calls
+ * hf_policy_still_allows. The epoch must be known.
  */
 bool hf_policy_allows_here(struct hf_op *op);
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Enforces the quotas of namespaces; see core/quota.h. A namespace is the first
- * two segments of a key. To find out how much of a quota is used, the core asks
- * the store to count the namespace's records, and adds the writes that the core
- * has admitted but that the count may not include yet.
+ * Enforces the quotas of namespaces; see core/quota.h. To find out how much of
+ * a quota is used, the core asks the store to count the namespace's records,
+ * and adds the writes that the core has admitted but that the count may not
+ * include yet.
  */
 #include "core/op.h"
 

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The internal operation that reads the epoch record into the core's cache and
- * decides whether the store is sealed; see core/seal.h. The epoch is the upper
- * part of every fencing token, and is raised when the store's revisions might
- * repeat, as after a restore. A sealed store grants and renews nothing until an
- * operator raises the epoch.
+ * decides whether the store is sealed; see core/seal.h.
  *
  * The SQLite store knows by itself which epochs are safe (keeps_epoch in
  * store/store.h). So on SQLite this operation also creates the record and

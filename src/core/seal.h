@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The core's cached copy of the epoch record. The epoch is the upper part of
- * every fencing token, and is raised whenever the store's revisions might
- * repeat, as after a restore. On SQLite the core raises it by itself. On etcd
- * an operator must do so, and until then the store is *sealed*: it grants and
- * renews nothing. Private to the core.
+ * The core's cached copy of the epoch record. The epoch is raised whenever the
+ * store's revisions might repeat, as after a restore. On SQLite the core raises
+ * it by itself. On etcd an operator must do so, and until then the store is
+ * *sealed*: it grants and renews nothing. Private to the core.
  */
 #ifndef HF_CORE_SEAL_H
 #define HF_CORE_SEAL_H
@@ -28,8 +27,7 @@ struct hf_seal {
     struct hf_op *reading;
     /* The last attempt to read the record has failed. */
     bool failed;
-    /* The shard map (which keys this cluster serves) and the freezes (which
-     * keys operators have blocked). They are read in the same transaction as
+    /* The shard map and the freezes. They are read in the same transaction as
      * the epoch record. */
     struct hf_map_record map;
     struct hf_freezes freezes;

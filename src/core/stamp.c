@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Compares and merges policy stamps; see core/stamp.h. A policy is a version of
- * the set of lock classes. A stamp names the newest policy, and the classes
- * that this policy changes.
+ * Compares and merges policy stamps; see core/stamp.h. A stamp names the newest
+ * policy, and the classes that this policy changes.
  */
 #include "core/stamp.h"
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The policy stamp is a part of a cluster's epoch record (see core/seal.h). The
- * stamp names the newest policy (the set of lock classes) and the classes that
- * this policy changes.
+ * stamp names the newest policy and the classes that this policy changes.
  *
  * The stamp keeps an arbiter that has not yet loaded the newest policy from
  * granting by outdated rules. Every grant requires the epoch record to be

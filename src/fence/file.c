@@ -2,10 +2,8 @@
 /*
  * Replaces, appends to and claims a fenced file; see file.h.
  *
- * The *mark* is the highest fencing token that was accepted for the file. It is
- * kept in a second file, which writers also lock. A reader *claims* the file by
- * raising the mark to its token, so that older holders can no longer write. New
- * contents are first *staged*, that is, written to a temporary file.
+ * The mark is kept in a second file, which writers also lock. New contents are
+ * first *staged*, that is, written to a temporary file.
  */
 #include "fence/file.h"
 

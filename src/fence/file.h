@@ -2,9 +2,8 @@
 /*
  * The fence of a file, used by `lockfence file`. A file is replaced atomically,
  * or appended to, only if the writer's token is not lower than the mark. The
- * mark is the highest token accepted so far, and is kept in a second file in
- * the same directory. The fence cannot protect files that other programs write
- * directly.
+ * mark is kept in a second file in the same directory. The fence cannot protect
+ * files that other programs write directly.
  *
  * A write that replaces the file takes these steps under an exclusive flock(2)
  * of the mark: check the token, fsync the new contents, raise and fsync the

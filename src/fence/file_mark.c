@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads, locks and writes the file .NAME.fence; see file_mark.h. That file has
- * the *mark* of the file NAME, which is the highest fencing token that was
- * accepted for it. The mark is written alternately to two *slots* of fixed
- * size, so that one intact copy survives a power failure.
+ * the mark of the file NAME. The mark is written alternately to two *slots* of
+ * fixed size, so that one intact copy survives a power failure.
  */
 #include "fence/file_mark.h"
 

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Claims a key and runs a fenced transaction in PostgreSQL; see pg_write.h. A
- * holder *claims* a key by committing its token to the database, which then
- * refuses older holders. A *fenced* transaction begins with a call of
- * holdfast.guard, which fails if the token is stale.
+ * *fenced* transaction begins with a call of holdfast.guard, which fails if the
+ * token is stale.
  */
 #include "fence/pg_write.h"
 

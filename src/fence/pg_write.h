@@ -2,8 +2,7 @@
 /*
  * Runs one fenced transaction in PostgreSQL, for `lockfence pg write`: first a
  * call of holdfast.guard (pg_guard.sql), which refuses stale tokens, and then
- * the user's SQL or COPY. This module also claims a key, that is, raises its
- * mark (the highest accepted token) before the holder reads anything.
+ * the user's SQL or COPY. This module also claims a key.
  */
 #ifndef HF_FENCE_PG_WRITE_H
 #define HF_FENCE_PG_WRITE_H

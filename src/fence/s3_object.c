@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the mark (the highest accepted fencing token) and the ETag of an S3
- * object; see s3_object.h. */
+/* Reads the mark and the ETag of an S3 object; see s3_object.h. */
 #include "fence/s3_object.h"
 
 #include <stdio.h>

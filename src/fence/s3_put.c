@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Writes an S3 object unless the writer's fencing token is stale; see s3_put.h.
- * The *mark* of an object is the highest token that has written it, and is kept
- * in its metadata. The token of the newest reader is kept in a second object,
- * the *claim object*.
+ * The mark of an object is kept in its metadata. The token of the newest reader
+ * is kept in a second object, the *claim object*.
  */
 #include "fence/s3_put.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Writes an S3 object unless the writer's fencing token is stale. It reads the
- * object's *mark* (the highest token that has written it), checks the token,
- * and writes on the condition that the ETag has not changed since. The store
- * checks that condition. So if a newer holder changes the ETag after this
- * writer has read the mark, the store refuses the write. Used by
- * lockfence-helper. docs/internals/s3-fence.md explains why this is safe.
+ * object's mark, checks the token, and writes on the condition that the ETag
+ * has not changed since. The store checks that condition. So if a newer holder
+ * changes the ETag after this writer has read the mark, the store refuses the
+ * write. Used by lockfence-helper. docs/internals/s3-fence.md explains why this
+ * is safe.
  */
 #ifndef HF_FENCE_S3_PUT_H
 #define HF_FENCE_S3_PUT_H

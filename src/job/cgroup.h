@@ -60,8 +60,7 @@ bool cgroup_remove(struct cgroup *cgroup);
 /*
  * Removes the empty job cgroups next to this one that are more than an hour
  * old. A lockrun leaves such a cgroup behind if it is killed together with its
- * guardian, the helper process that would otherwise clean up. It is enough to
- * call this occasionally.
+ * guardian. It is enough to call this occasionally.
  */
 void cgroup_sweep(const struct cgroup *cgroup);
 

@@ -4,11 +4,11 @@
  * calls such a process a "clone child": it sends no SIGCHLD when it exits, and
  * only a wait with __WCLONE or __WALL reports it.
  *
- * lockrun needs this if the guardian, its helper process that is the command's
- * parent, is killed. The job's processes then become children of lockrun, and
- * lockrun knows that they have all exited when waitid(2) fails with ECHILD. An
- * ordinary helper process that is still running would prevent that ECHILD, and
- * lockrun would need /proc to tell the helper from the job.
+ * lockrun needs this if the guardian is killed. The job's processes then become
+ * children of lockrun, and lockrun knows that they have all exited when
+ * waitid(2) fails with ECHILD. An ordinary helper process that is still running
+ * would prevent that ECHILD, and lockrun would need /proc to tell the helper
+ * from the job.
  *
  * So the collector of the job's output (cmd/lockrun/process/output.h) is a
  * clone child. The guardian itself is an ordinary child.

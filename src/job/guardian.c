@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockrun's side of the *guardian*, the helper process that starts the command
- * and ends the job if lockrun cannot. This file starts the guardian, and reads
- * its reports from the *page*, which is memory that the two processes share.
- * See guardian.h.
+ * lockrun's side of the guardian. This file starts the guardian, and reads its
+ * reports from the *page*, which is memory that the two processes share. See
+ * guardian.h.
  */
 #include "job/guardian.h"
 

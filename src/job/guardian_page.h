@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The page of memory that lockrun shares with its guardian, the helper process
- * that starts the command and ends the job if lockrun cannot. Each member is
+ * The page of memory that lockrun shares with its guardian. Each member is
  * written by only one of the two processes, as noted below. After the guardian
  * has written a report, it wakes lockrun with SIGCHLD. Only guardian.c and
  * guardian_watch.c include this header.

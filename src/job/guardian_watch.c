@@ -9,9 +9,7 @@
  * but did not, because it was stopped or the machine was suspended or
  * overloaded.
  *
- * The *page* is the memory that the guardian shares with lockrun. With a local
- * store, the *session file* records the state of the lease and whether the job
- * is running; the next holder of the key reads it too.
+ * The *page* is the memory that the guardian shares with lockrun.
  */
 #include "job/guardian_watch.h"
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The code that runs in the guardian, the helper process that starts lockrun's
- * command and watches the job. lockrun's interface to the guardian is
+ * The code that runs in the guardian. lockrun's interface to the guardian is
  * guardian.h.
  */
 #ifndef HF_JOB_GUARDIAN_WATCH_H

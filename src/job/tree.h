@@ -2,10 +2,9 @@
 /*
  * The job's process tree. This module finds all descendants of the command,
  * signals and kills them, and tells when the kernel reports that none is left.
- * lockrun and its *guardian* (job/guardian.h), the helper process that is the
- * command's parent, are subreapers, so a process cannot hide by setsid or a
- * double fork. If the job has a cgroup, that is used to kill everything in one
- * step.
+ * lockrun and its guardian (job/guardian.h) are subreapers, so a process cannot
+ * hide by setsid or a double fork. If the job has a cgroup, that is used to
+ * kill everything in one step.
  *
  * lockrun and the guardian have one struct tree each. This module knows nothing
  * of leases. docs/internals/process-tree.md explains the rules.

@@ -414,10 +414,10 @@ struct hf_store_request {
     size_t branch_count;
     /* A hint that no branch writes a key that another branch reads. */
     bool are_independent;
-    /* The epoch that this transaction puts into use, or 0. (The epoch is the
-     * upper part of a fencing token.) If the transaction writes, the store
-     * first raises its epoch_min to at least this value, durably. So the store
-     * still knows which epochs have been used if it loses data later. */
+    /* The epoch that this transaction puts into use, or 0. If the transaction
+     * writes, the store first raises its epoch_min to at least this value,
+     * durably. So the store still knows which epochs have been used if it loses
+     * data later. */
     uint32_t epoch;
     /* A hint that the caller will submit another request as soon as it has this
      * answer. The caller also promises to call `next` until `next` returns

@@ -8,7 +8,7 @@
  * A handle (struct hf_etcd) is one open instance of the store. A task tracks
  * one request or one background call. Before a connection is used, a round of
  * checks makes sure that the cluster has not lost data. If it has, the store is
- * sealed: it grants and renews nothing until an operator lifts the seal.
+ * sealed.
  */
 #include "store/etcd/etcd.h"
 

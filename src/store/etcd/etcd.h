@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The implementation of store.h on an etcd cluster. It is used by the arbiter
- * (the lock server) and by tests. A handle is one open instance of this store.
- * Several arbiters may use one cluster at the same time.
+ * and by tests. Several arbiters may use one cluster at the same time.
  * docs/internals/etcd-store.md describes how it works.
  *
  * No function blocks, except to read the credentials and to write the state

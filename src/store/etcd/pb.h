@@ -3,11 +3,10 @@
  * Helpers for building protobuf messages for etcd and for unpacking its
  * answers. Only for src/store/etcd.
  *
- * The store record is the key PREFIX/store, which identifies the store. All the
- * store's other keys consist of PREFIX, an area such as "kv/" or "lease/", and
- * a name. hf_build_begin and hf_build_guarded reserve a buffer. The other
- * hf_build_* functions allocate from that buffer, so they cannot fail; they
- * assert that it is large enough.
+ * All the store's keys except the store record consist of PREFIX, an area such
+ * as "kv/" or "lease/", and a name. hf_build_begin and hf_build_guarded reserve
+ * a buffer. The other hf_build_* functions allocate from that buffer, so they
+ * cannot fail; they assert that it is large enough.
  */
 #ifndef HF_STORE_ETCD_PB_H
 #define HF_STORE_ETCD_PB_H
@@ -43,9 +42,8 @@ struct hf_build {
 bool hf_build_begin(struct hf_etcd *etcd, struct hf_build *build, size_t size);
 /*
  * Begin a guarded transaction with room for `count` small operations. etcd
- * executes a guarded transaction only if the store record (the key
- * PREFIX/store) is unchanged since this handle last checked it. Returns NULL if
- * memory ran out.
+ * executes a guarded transaction only if the store record is unchanged since
+ * this handle last checked it. Returns NULL if memory ran out.
  */
 Hf__TxnRequest *hf_build_guarded(struct hf_etcd *etcd, struct hf_build *build,
                                  size_t count);

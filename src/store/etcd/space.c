@@ -2,10 +2,9 @@
 /*
  * Keeps etcd from filling up; see space.h. A full etcd accepts no put, but even
  * locks that are already held can need one. When a client switches to another
- * arbiter (lock server), that arbiter must put a key, the lease record, to
- * renew the client's lease. To leave room for those puts, a user's transaction
- * with a put is refused once 80 % of the quota is used, unless an operator has
- * asked for that transaction.
+ * arbiter, that arbiter must put the lease record to renew the client's lease.
+ * To leave room for those puts, a user's transaction with a put is refused once
+ * 80 % of the quota is used, unless an operator has asked for that transaction.
  */
 #include "store/etcd/space.h"
 

@@ -4,8 +4,7 @@
  * src/store/etcd. docs/internals/etcd-store.md explains the design.
  *
  * Terms that all these modules use:
- * - handle: one open store. Each arbiter (lock server) has one for each
- *   cluster.
+ * - handle: one open store. Each arbiter has one for each cluster.
  * - store record: the key PREFIX/store, which holds the identity of the store.
  *   A write to the user's keys or to a lease record is executed only if the
  *   store record is unchanged.
@@ -19,7 +18,7 @@
  * - fixed-term lease (`is_fixed`): a lease that is never renewed.
  * - round: a series of checks that the cluster has not lost data.
  * - seal: the state after a failed check. Nothing is granted or renewed until
- *   an operator starts a higher epoch (the upper part of a fencing token).
+ *   an operator starts a higher epoch.
  * - sweep: a periodic scan of all lease records, and sometimes of all keys.
  * - queue: the keys that are equal up to their first "//", such as those of the
  *   clients that wait for one lock.

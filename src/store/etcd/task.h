@@ -4,9 +4,6 @@
  * store's user, which may need several calls to etcd, or a call that the store
  * makes for itself. Only for src/store/etcd; state.h explains the other terms.
  *
- * The store record is the key PREFIX/store, which identifies the store. A lease
- * record is the key whose existence keeps one of our leases valid, and a
- * backing lease is the etcd lease to which the keys of that lease are attached.
  * A user's transaction consists of branches, each with its own conditions and
  * actions.
  */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The cgroup in which a job runs while it holds a lock; see cgroup.h. The path
- * of the cgroup comes from the session file, the file that describes the job's
- * lease.
+ * of the cgroup comes from the session file.
  */
 #include "store/sqlite/cgroup.h"
 

@@ -27,8 +27,8 @@ bool hf_sqlite_cgroup_is_empty(struct hf_sqlite *sq, const char *path,
 
 /*
  * Kill all processes in the cgroup, and wait up to a second until it is empty.
- * `file` is the fstat(2) result for the session file, the file that describes
- * the lease and from which `path` was read.
+ * `file` is the fstat(2) result for the session file from which `path` was
+ * read.
  *
  * The cgroup is killed only if it is the one that `job` identifies, has a name
  * of the form that lockrun uses, and belongs to the owner of the session file.

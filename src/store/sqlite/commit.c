@@ -5,12 +5,8 @@
  * explains why that is safe.
  *
  * In embedded mode many processes share the database, and take the store lock
- * (a pair of flocks) to use it. Several things outside the database must follow
- * each commit. The commit record is a small file with the last revision. Each
- * lease has a session file, with its expiry. Its holder keeps a copy of the
- * lease's keys, the key cache, and writes those keys back if the database loses
- * them. The holder also has a liveness lock, a kernel lock that shows which
- * revision it relies on.
+ * to use it. Several things outside the database must follow each commit: the
+ * commit record, the session files, the key caches and the liveness locks.
  */
 #include "store/sqlite/commit.h"
 

@@ -10,11 +10,10 @@
 
 /*
  * Commit the open transaction. Other processes rely on some files without
- * locking the database, so this also updates those files: the commit record,
- * which has the last revision, and the session files, which describe the
- * leases. It also updates our cached copies of our keys, and wakes the
- * processes that watch the changed keys. After a failure, db.is_unknown says
- * whether the commit may have taken effect.
+ * locking the database, so this also updates those files: the commit record and
+ * the session files. It also updates our cached copies of our keys, and wakes
+ * the processes that watch the changed keys. After a failure, db.is_unknown
+ * says whether the commit may have taken effect.
  */
 bool hf_sqlite_commit(struct hf_sqlite *sq);
 

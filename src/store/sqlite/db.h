@@ -14,8 +14,6 @@
  *
  * A grace period is the time after a loss of data in which no new lock is
  * granted, because jobs that the database has forgotten may still be running.
- * The epoch is the upper part of a fencing token, and a revision is the lower
- * part.
  */
 #ifndef HF_STORE_SQLITE_DB_H
 #define HF_STORE_SQLITE_DB_H

@@ -4,7 +4,7 @@
  * executed completely inside `submit`. embedded.h explains the terms.
  *
  * In this mode many processes share the database, without a server. A process
- * holds the store lock, a pair of flocks, while it uses the database.
+ * holds the store lock while it uses the database.
  */
 #include "store/sqlite/embedded.h"
 

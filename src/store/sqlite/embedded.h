@@ -19,8 +19,6 @@
  *   of data.
  * - recovery: the repair of the store after one of its files was lost, damaged
  *   or replaced, or after a reboot (recover.h).
- * - epoch: the upper part of a fencing token. It is raised when revisions, the
- *   lower part, might repeat.
  *
  * Errors are sticky, as db.h describes. Unless a comment says otherwise, a
  * result of false means an error, and the caller must hold the store lock.

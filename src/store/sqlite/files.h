@@ -5,8 +5,7 @@
  * the terms, and says how errors are reported.
  *
  * PATH is the database file. RUN is the directory for the files that need not
- * survive a reboot, such as those that describe leases. The store lock is the
- * pair of flocks that a process holds while it uses the database.
+ * survive a reboot, such as those that describe leases.
  */
 #ifndef HF_STORE_SQLITE_FILES_H
 #define HF_STORE_SQLITE_FILES_H

@@ -2,8 +2,8 @@
 /*
  * A key cache is a process's copy of the keys of one of its leases; see
  * key_cache.h. A renewal reads the keys from the cache, so that it need not
- * take the store lock, the flocks that protect the database. After a loss of
- * data the keys are written back to the database from the cache.
+ * take the store lock. After a loss of data the keys are written back to the
+ * database from the cache.
  *
  * While its caches have keys, a process holds a liveness lock. That is a kernel
  * lock on the store's directory, whose offset shows other processes which
@@ -187,8 +187,8 @@ static bool find_cached(struct hf_sqlite *sq, struct hf_bytes key,
 
 /*
  * After a renewal the lock logic in src/core reads the keys of the lease, and
- * the key that has the epoch (the upper part of fencing tokens). Like the
- * renewal itself, that read must not wait for the store lock.
+ * the key that has the epoch. Like the renewal itself, that read must not wait
+ * for the store lock.
  */
 bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
                              struct hf_store_request *request)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A key cache is a buffer with the records of one lease, as its holder last saw
- * them. It lets a renewal read its keys without the store lock (the flocks that
- * protect the database), and lets the holder restore them after a loss of data.
- * embedded.h explains the terms, and how errors are reported.
+ * them. It lets a renewal read its keys without the store lock, and lets the
+ * holder restore them after a loss of data. embedded.h explains the terms, and
+ * how errors are reported.
  */
 #ifndef HF_STORE_SQLITE_KEY_CACHE_H
 #define HF_STORE_SQLITE_KEY_CACHE_H

@@ -3,8 +3,7 @@
  * Leases in embedded mode, in which many processes share the database; see
  * lease.h. The keys of a lease are in the database, but its expiry is in a
  * small file of its own, the session file. So granting and renewing a lease
- * cost no commit, and usually do not need the store lock, the flocks that
- * protect the database.
+ * cost no commit, and usually do not need the store lock.
  *
  * A recovery is the repair of the store after a loss of data or a reboot. After
  * a recovery, each process writes the keys of its leases back to the database
@@ -92,10 +91,9 @@ int64_t hf_sqlite_lease_ttl_ms(struct hf_db *db, hf_lease_id id)
 
 /*
  * Prepare the store for a grant. Taking the store lock once performs any
- * recovery that is needed. The superblock, a small file next to the database,
- * records an upper bound for all TTLs. If `ttl_ms` exceeds that bound, raise
- * the bound. It rises in large steps, because each write of the superblock is
- * synced.
+ * recovery that is needed. The superblock records an upper bound for all TTLs.
+ * If `ttl_ms` exceeds that bound, raise the bound. It rises in large steps,
+ * because each write of the superblock is synced.
  */
 static bool prepare_grant(struct hf_sqlite *sq, int64_t ttl_ms)
 {

@@ -3,9 +3,7 @@
  * Executes the lease requests of an embedded store, and removes the leases that
  * are over. embedded.h has more on the terms, and says how errors are reported.
  *
- * The store lock is the pair of flocks that a process holds while it uses the
- * database. Each lease has a session file, which holds its expiry. A lease is
- * dead if the kernel shows that none of its processes is left.
+ * A lease is dead if the kernel shows that none of its processes is left.
  */
 #ifndef HF_STORE_SQLITE_LEASE_H
 #define HF_STORE_SQLITE_LEASE_H

@@ -32,8 +32,7 @@ struct hf_owner {
     struct hf_sqlite_paths paths;
     int folder_fd;
     int lock_fd;
-    /* The current name of the commit record, a file that is renamed after each
-     * commit. */
+    /* The current name of the commit record. */
     char commit_record[NAME_MAX + 1];
     uint64_t commits; /* how many commits have changed something */
     int log_pages;    /* the number of pages in the write-ahead log */

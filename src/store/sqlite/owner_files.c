@@ -2,8 +2,8 @@
 /*
  * The files of the store in owner mode, in which one server process (the
  * arbiter) owns the database, and the check that the database has every commit.
- * See owner_files.h. If commits may be missing, the epoch (the upper part of a
- * fencing token) is raised, and no lock is granted for a grace period.
+ * See owner_files.h. If commits may be missing, the epoch is raised, and no
+ * lock is granted for a grace period.
  *
  * The commit record is an empty file named .NAME.commit-REVISION-EPOCH, which
  * is renamed after each commit. The database stores a hash of that file's inode

@@ -19,8 +19,8 @@ bool hf_owner_attach(struct hf_owner *owner,
                      const struct hf_owner_options *options);
 
 /*
- * Commit the open transaction, and update owner->status and the commit record,
- * a file whose name shows the last revision. Returns false after an error.
+ * Commit the open transaction, and update owner->status and the commit record.
+ * Returns false after an error.
  */
 bool hf_owner_commit(struct hf_owner *owner);
 

@@ -4,14 +4,10 @@
  * recover.h. A recovery finds out whether the database has every commit, and at
  * which revision to continue. If commits may be missing, it restores the keys
  * of running holders. It may also begin a grace period, in which no new lock is
- * granted, and raise the epoch, the upper part of a fencing token.
+ * granted, and raise the epoch.
  *
- * The database is compared with three other sources. The superblock is a synced
- * file with a bound that no issued revision exceeds. The commit record is an
- * unsynced file with the last revision. Liveness locks are kernel locks by
- * which running holders show which revision they rely on. The keys are restored
- * from session files: each lease has one, with its expiry and a copy of its
- * keys.
+ * The database is compared with three other sources: the superblock, the commit
+ * record and the liveness locks. The keys are restored from session files.
  */
 #include "store/sqlite/recover.h"
 

@@ -456,9 +456,8 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                hf_sqlite_cgroup_kill(sq, session->cgroup, job, &found->about);
     if (sq->waits_for_jobs && found->proof == HF_PROOF_LIVES &&
         !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job)) {
-        /* Note in the file that the keys are wanted. The job's guardian (the
-         * process that should kill the job) then stops waiting for a renewal,
-         * and kills the job. */
+        /* Note in the file that the keys are wanted. The job's guardian then
+         * stops waiting for a renewal, and kills the job. */
         write_word(sq, job->lease, (uint64_t)session->term.expires, AT(wanted));
         return false;
     }

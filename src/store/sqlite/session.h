@@ -50,8 +50,8 @@ struct hf_sqlite_session {
     } job;
     uint8_t unused[56];
     /* Another process that wants the keys of an expired lease copies
-     * term.expires here. That tells the job's guardian, the process that kills
-     * the job when the lease runs out, to stop waiting for a renewal. */
+     * term.expires here. That tells the job's guardian to stop waiting for a
+     * renewal. */
     int64_t wanted;
     /* The revision at which another process last changed the keys of this
      * lease, or HF_SQLITE_ENDED. */
@@ -157,16 +157,15 @@ struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd);
 /*
  * Kill the cgroup of the job, because the keys of its lease are about to be
  * taken. Returns false, which is not an error, if the caller must not take the
- * keys yet. The caller should then try again, to give the job's guardian (the
- * process that should kill the job) more time.
+ * keys yet. The caller should then try again, to give the job's guardian more
+ * time.
  */
 bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found);
 /*
  * Mark the session file as ended, for the processes that have it open. This
- * never records an error. Do not delete the file until the commit record (the
- * file with the last committed revision) shows that the keys of the lease are
- * gone.
+ * never records an error. Do not delete the file until the commit record shows
+ * that the keys of the lease are gone.
  */
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease);
 /*

@@ -2,8 +2,8 @@
 /*
  * The implementation of store.h on SQLite; see docs/internals/sqlite-store.md.
  * It has two modes. In embedded mode, many processes of one kernel use the
- * database directly, without a daemon. In owner mode, one arbiter (the lock
- * server) owns the database and serves all clients.
+ * database directly, without a daemon. In owner mode, one arbiter owns the
+ * database and serves all clients.
  */
 #ifndef HF_STORE_SQLITE_SQLITE_H
 #define HF_STORE_SQLITE_SQLITE_H

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The store lock lets one process at a time use the database; see store_lock.h.
- * It is a flock on the database, followed by a flock on the commit record, a
- * small file with the last revision. The flock on the database alone would not
- * be enough. Somebody may replace the database while a process still writes the
- * old file. Two processes would then write the commit record, and the slower
- * one would overwrite the newer contents. Each process that takes the store
- * lock checks the store for lost data.
+ * It is a flock on the database, followed by a flock on the commit record. The
+ * flock on the database alone would not be enough. Somebody may replace the
+ * database while a process still writes the old file. Two processes would then
+ * write the commit record, and the slower one would overwrite the newer
+ * contents. Each process that takes the store lock checks the store for lost
+ * data.
  *
  * A store has two more parts besides the database, which is at PATH. The
  * superblock, PATH.mark, keeps revisions rising across reboots. The session

@@ -4,10 +4,10 @@
  * recover.c decides what to do if they disagree.
  *
  * Both are small files that reveal whether the database has lost commits. The
- * superblock is synced to disk. It has the epoch (the upper part of a fencing
- * token) and the bound, a number that no issued revision exceeds. The commit
- * record has the last revision, and is not synced. Revisions are derived from
- * the wall clock (hf_db_clock), so they can be compared with times.
+ * superblock is synced to disk. It has the epoch and the bound, a number that
+ * no issued revision exceeds. The commit record has the last revision, and is
+ * not synced. Revisions are derived from the wall clock (hf_db_clock), so they
+ * can be compared with times.
  */
 #include "store/sqlite/superblock.h"
 

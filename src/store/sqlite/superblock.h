@@ -5,9 +5,9 @@
  * are reported.
  *
  * Both are small files that reveal whether the database has lost commits. The
- * superblock is synced to disk. It has the epoch (the upper part of a fencing
- * token) and the bound, a number that no issued revision exceeds. The commit
- * record has the last revision, and is not synced.
+ * superblock is synced to disk. It has the epoch and the bound, a number that
+ * no issued revision exceeds. The commit record has the last revision, and is
+ * not synced.
  */
 #ifndef HF_STORE_SQLITE_SUPERBLOCK_H
 #define HF_STORE_SQLITE_SUPERBLOCK_H

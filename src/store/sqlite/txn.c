@@ -60,10 +60,9 @@ static bool condition_holds(struct hf_db *db,
  * forbids this put. A put that creates a key, or moves a key to another lease,
  * is forbidden unless mode->admits allows it.
  *
- * A transaction that stores a new epoch (the upper part of fencing tokens) is
- * always allowed, because it grants no lock. Forbidding it would also block the
- * running holders, which cannot renew their leases until the new epoch is
- * stored.
+ * A transaction that stores a new epoch is always allowed, because it grants no
+ * lock. Forbidding it would also block the running holders, which cannot renew
+ * their leases until the new epoch is stored.
  */
 static bool is_barred_by_grace(struct hf_db *db, const struct hf_action *put)
 {

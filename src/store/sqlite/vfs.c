@@ -4,8 +4,8 @@
  * database and the journal through descriptors that we have opened and checked,
  * so nobody can substitute another file. When SQLite deletes the journal to end
  * a transaction, this VFS only invalidates the journal's header and keeps the
- * file. Our processes exclude each other with the store lock, a pair of flocks,
- * rather than with the locks of SQLite.
+ * file. Our processes exclude each other with the store lock rather than with
+ * the locks of SQLite.
  */
 #include "store/sqlite/vfs.h"
 

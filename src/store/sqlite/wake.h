@@ -3,8 +3,8 @@
  * Wakes the processes that watch keys of an embedded store, and checks this
  * handle's own watches. A watching process creates a FIFO, through which it is
  * woken, and registers the FIFO in the table `watcher`. Only hf_sqlite_wake
- * requires the caller to hold the store lock, the flocks that protect the
- * database. embedded.h explains the terms, and how errors are reported.
+ * requires the caller to hold the store lock. embedded.h explains the terms,
+ * and how errors are reported.
  */
 #ifndef HF_STORE_SQLITE_WAKE_H
 #define HF_STORE_SQLITE_WAKE_H

@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Detects that a timekeeper (the handle that runs the timer of a lease) has
- * died, so that another handle can adopt its leases; see heartbeat.h. Safety
- * does not depend on this detection. Adopting a lease is safe at any time,
- * because it only restarts the timer of the lease.
+ * Detects that a timekeeper has died, so that another handle can adopt its
+ * leases; see heartbeat.h. Safety does not depend on this detection. Adopting a
+ * lease is safe at any time, because it only restarts the timer of the lease.
  *
  * Each handle has an etcd lease without keys, and its heartbeat is a keep-alive
  * of that lease. The other handles ask etcd for the remaining TTL, which shows
  * when the last keep-alive arrived. etcd's leader answers both calls from
  * memory, so neither costs a commit.
  *
- * A handle is one open instance of the store, usually one per arbiter (lock
- * server). The other handles on the same etcd cluster are called peers. To
- * adopt a lease is to become its timekeeper.
+ * The other handles on the same etcd cluster are called peers. To adopt a lease
+ * is to become its timekeeper.
  */
 #include "store/etcd/lease/heartbeat.h"
 

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Detects that another handle has died, so that this handle can take over the
- * expiry timers of the leases that the dead handle was timing. A handle is one
- * open instance of the store. The handle that times a lease is the timekeeper
- * of that lease. Only for src/store/etcd; state.h explains the terms.
+ * expiry timers of the leases that the dead handle was timing. Only for
+ * src/store/etcd; state.h explains the terms.
  */
 #ifndef HF_STORE_ETCD_LEASE_HEARTBEAT_H
 #define HF_STORE_ETCD_LEASE_HEARTBEAT_H

@@ -1,15 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Granting and revoking leases, and the pool of backing leases; see lease.h. A
- * backing lease is the etcd lease to which the keys of one of our leases are
- * attached. It has a TTL of a day and is kept alive, so etcd's clock never ends
- * one of our leases. timekeeper.c decides when a lease is over. Backing leases
- * are granted in advance, and are reused when they are certainly empty.
- *
- * A handle is one open instance of the store, usually one per arbiter (lock
- * server). A lease that has keys also has a lease record, the etcd key
- * PREFIX/lease/ID, and is valid while that record exists. The handle that wrote
- * the record last is the timekeeper, which runs the timer of the lease.
+ * backing lease has a TTL of a day and is kept alive, so etcd's clock never
+ * ends one of our leases. timekeeper.c decides when a lease is over. Backing
+ * leases are granted in advance, and are reused when they are certainly empty.
  */
 #include "store/etcd/lease/lease.h"
 
@@ -183,8 +177,7 @@ void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records)
 /*
  * Send keep-alives for all backing leases, in two steps. This function sends
  * them for the backing leases that have no lease record. It then starts a sweep
- * (the scan of all lease records; see sweep.h), which sends one for each record
- * that it reads.
+ * (see sweep.h), which sends one for each record that it reads.
  *
  * A backing lease is missed if its record still exists in the first step, but
  * is deleted before the sweep begins. That does no harm, because this function
@@ -420,8 +413,8 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     else
         task = hf_task_new(etcd, HF_TASK_REVOKE, path);
     if (!task)
-        /* A later sweep (the periodic scan of etcd; see sweep.h) finds the
-         * leftover keys and revokes their backing lease. */
+        /* A later sweep (see sweep.h) finds the leftover keys and revokes their
+         * backing lease. */
         return;
     task->lease = lease;
     task->is_unqueued = is_unqueued;

@@ -8,9 +8,9 @@
  * to be empty is reused for another lease.
  *
  * A lease that has keys also has a lease record, the etcd key PREFIX/lease/ID,
- * and is valid while that record exists. Several handles (open instances of the
- * store) share one cluster. The handle that wrote the record last is the
- * timekeeper, which runs the timer of the lease.
+ * and is valid while that record exists. Several handles share one cluster. The
+ * handle that wrote the record last is the timekeeper, which runs the timer of
+ * the lease.
  */
 #ifndef HF_STORE_ETCD_LEASE_LEASE_H
 #define HF_STORE_ETCD_LEASE_LEASE_H

@@ -3,13 +3,10 @@
  * The requests LEASE_RENEW, which renews a lease, and LEASE_SHOW, which asks
  * how long a lease still lasts; see renew.h.
  *
- * A lease with keys is valid while its lease record, the etcd key
- * PREFIX/lease/ID, exists. The handle (open instance of the store) that wrote
- * the record last is the timekeeper, which runs the timer of the lease. If this
- * handle is the timekeeper, a renewal restarts the timer and then only checks
- * that the lease record is unchanged. Otherwise the renewal writes the lease
- * record, which makes this handle the timekeeper. Requests that arrive together
- * share one transaction, called a page. The numbered rules are in
+ * If this handle is the timekeeper, a renewal restarts the timer and then only
+ * checks that the lease record is unchanged. Otherwise the renewal writes the
+ * lease record, which makes this handle the timekeeper. Requests that arrive
+ * together share one transaction, called a page. The numbered rules are in
  * docs/internals/etcd-store.md.
  */
 #include "store/etcd/lease/renew.h"
@@ -118,11 +115,10 @@ void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 }
 
 /*
- * Make a LEASE_SHOW request about all leases (HF_LEASE_ALL) wait until a sweep,
- * the periodic scan of etcd in sweep.c, has read all lease records. Normally
- * the request needs a sweep that begins after the request has arrived. To begin
- * that sweep sooner, hf_etcd_sweep_tick aborts the running sweep once it is
- * past the lease records.
+ * Make a LEASE_SHOW request about all leases (HF_LEASE_ALL) wait until a sweep
+ * has read all lease records. Normally the request needs a sweep that begins
+ * after the request has arrived. To begin that sweep sooner, hf_etcd_sweep_tick
+ * aborts the running sweep once it is past the lease records.
  *
  * A request with `may_lag` accepts an outdated answer. If the handle already
  * knows the leases, the request is answered at once. Otherwise the running

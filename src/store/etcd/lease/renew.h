@@ -11,8 +11,7 @@
 
 /*
  * Answer a LEASE_RENEW request at once, or queue it. Returns false if it has to
- * wait for a transaction that is creating or deleting the lease record, the
- * etcd key that represents the lease.
+ * wait for a transaction that is creating or deleting the lease record.
  */
 bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task);
 /* Answer a LEASE_SHOW request at once, or queue it. */

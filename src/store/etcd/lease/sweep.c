@@ -11,9 +11,7 @@
  * lease that was created after the first page, and still find its keys. It
  * therefore revokes nothing because of a key that was written after that page.
  *
- * A lease record is the etcd key PREFIX/lease/ID, whose existence keeps one of
- * our leases valid. A backing lease is the etcd lease to which the keys of that
- * lease are attached. A page is the batch of keys that one call reads.
+ * A page is the batch of keys that one call reads.
  */
 #include "store/etcd/lease/sweep.h"
 

@@ -4,10 +4,7 @@
  * missed, and keys that a dead arbiter has left behind. Only for
  * src/store/etcd; state.h explains the other terms.
  *
- * A lease record is the etcd key whose existence keeps one of our leases valid.
- * A backing lease is the etcd lease to which the keys of that lease are
- * attached. The sweep revokes a backing lease that has keys but no lease
- * record.
+ * The sweep revokes a backing lease that has keys but no lease record.
  */
 #ifndef HF_STORE_ETCD_LEASE_SWEEP_H
 #define HF_STORE_ETCD_LEASE_SWEEP_H

@@ -9,11 +9,6 @@
  * closing handle has written the remaining time (the hand-over). The comments
  * below refer to the numbered rules in docs/internals/etcd-store.md. If any of
  * rules 1 to 5 is left out, two clients can hold the same key.
- *
- * A handle is one open instance of the store, usually one per arbiter (lock
- * server). The lease record is the etcd key PREFIX/lease/ID, and a lease with
- * keys is valid while its record exists. The keys are attached to a separate
- * etcd lease, the backing lease, which is revoked to delete them.
  */
 #include "store/etcd/lease/timekeeper.h"
 
@@ -49,9 +44,9 @@ enum { HAND_OVER_PAGES_MAX = 50 };
 #define HANGS_AFTER hf_span_ms(5000)
 #define FAILURE_LASTS hf_span_ms(1500)
 /*
- * Every handle runs a timer for a fixed-term lease, which is one that is never
- * renewed. The handle that granted the lease ends it first. The other handles
- * wait this much longer, so that etcd usually gets only one revocation.
+ * Every handle runs a timer for a fixed-term lease. The handle that granted the
+ * lease ends it first. The other handles wait this much longer, so that etcd
+ * usually gets only one revocation.
  */
 #define FIXED_STAGGER hf_span_ms(500)
 

@@ -4,9 +4,7 @@
  * record last is the timekeeper of the lease: it runs the timer, and expires
  * the lease. Only for src/store/etcd; state.h explains the other terms.
  *
- * A handle is one open instance of the store, and the lease record is the etcd
- * key PREFIX/lease/ID. A handle adopts a lease when it takes over from a dead
- * timekeeper. A fixed-term lease is one that is never renewed.
+ * A handle adopts a lease when it takes over from a dead timekeeper.
  */
 #ifndef HF_STORE_ETCD_LEASE_TIMEKEEPER_H
 #define HF_STORE_ETCD_LEASE_TIMEKEEPER_H

@@ -7,12 +7,10 @@
  * has taken place, or the store record has changed. The periodic rounds run
  * alongside the requests. See docs/internals/etcd-seal.md.
  *
- * The store record is the key PREFIX/store, which identifies the store. Each
- * handle (open instance of the store) remembers its last put, normally in a
- * local state file. A handle with such a file also rewrites a key of its own
- * from time to time, the canary key, whose revision would fall in a rollback.
- * If a check fails, the store is sealed: it grants and renews nothing until an
- * operator intervenes.
+ * Each handle remembers the last put of the store record, normally in a local
+ * state file. A handle with such a file also rewrites a key of its own from
+ * time to time, the canary key, whose revision would fall in a rollback. If a
+ * check fails, the store is sealed.
  */
 #include "store/etcd/seal/cluster.h"
 

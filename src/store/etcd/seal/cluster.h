@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Rounds of checks. A round is a series of calls that finds out which cluster
- * the handle (the open store) is connected to, and whether that cluster has
- * lost data. If it has, the store is sealed: it grants and renews nothing until
- * an operator intervenes. Only for src/store/etcd; state.h explains the other
+ * the handle is connected to, and whether that cluster has lost data. If it
+ * has, the store is sealed. Only for src/store/etcd; state.h explains the other
  * terms.
  *
- * The store record is the key PREFIX/store, which identifies the store. The
- * canary is the key heartbeat/NAME, with which a handle detects that the
+ * The canary is the key heartbeat/NAME, with which a handle detects that the
  * cluster was rolled back to older data. A handle that has a local state file
  * writes its canary about once a minute, provided that it has made other puts
  * in the meantime.

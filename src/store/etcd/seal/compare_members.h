@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Checks that the members of the cluster have the same data, and seals the
- * store if they do not. A sealed store grants and renews nothing until an
- * operator intervenes. Only for src/store/etcd.
+ * store if they do not. Only for src/store/etcd.
  */
 #ifndef HF_STORE_ETCD_SEAL_COMPARE_MEMBERS_H
 #define HF_STORE_ETCD_SEAL_COMPARE_MEMBERS_H

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state file is a local file in which a handle (an open store) remembers
- * what it has seen of the etcd cluster, so that it can detect a loss of data.
- * See last_seen.h. After such a loss the store is sealed: it grants nothing
- * until an operator starts a higher epoch. The epoch is the upper part of every
- * fencing token.
+ * The state file is a local file in which a handle remembers what it has seen
+ * of the etcd cluster, so that it can detect a loss of data. See last_seen.h.
+ * After such a loss the store is sealed.
  */
 #include "store/etcd/seal/last_seen.h"
 
@@ -199,12 +197,11 @@ void hf_etcd_last_seen_close(struct hf_etcd *etcd)
 }
 
 /*
- * The state file has the longest TTL and the largest number of arbiters (lock
- * servers on this cluster) of the last one or two minutes. Both values rise as
- * soon as a higher one is seen, and this function is what lets them fall. It
- * sets them to the maxima of the minute that has just ended, which drops any
- * older peak. Then it starts the maxima of the next minute from the current
- * values.
+ * The state file has the longest TTL and the largest number of arbiters on this
+ * cluster of the last one or two minutes. Both values rise as soon as a higher
+ * one is seen, and this function is what lets them fall. It sets them to the
+ * maxima of the minute that has just ended, which drops any older peak. Then it
+ * starts the maxima of the next minute from the current values.
  */
 static void begin_minute(struct hf_etcd *etcd)
 {

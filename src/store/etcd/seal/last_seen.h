@@ -4,11 +4,6 @@
  * file. That file is not on the cluster's disks, so restoring the cluster does
  * not roll it back. seal.c detects lost data by comparing the cluster with
  * these values. Only for src/store/etcd; state.h explains the other terms.
- *
- * A handle is the open store of one arbiter (lock server). After a loss of data
- * the store is sealed: it grants nothing until an operator starts a higher
- * epoch, the upper part of every fencing token. The roster is the list, kept in
- * etcd, of the arbiters that have used the current epoch.
  */
 #ifndef HF_STORE_ETCD_SEAL_LAST_SEEN_H
 #define HF_STORE_ETCD_SEAL_LAST_SEEN_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The roster lists the arbiters (lock servers) that may have granted leases. If
- * etcd loses data, the store is sealed and grants nothing. Each arbiter then
- * reports the longest TTL that it remembers, which shows how long the lost
- * leases may last. See roster.h.
+ * The roster lists the arbiters that may have granted leases. If etcd loses
+ * data, the store is sealed and grants nothing. Each arbiter then reports the
+ * longest TTL that it remembers, which shows how long the lost leases may last.
+ * See roster.h.
  */
 #include "store/etcd/seal/roster.h"
 

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The roster lists the arbiters (lock servers) that have used the store in its
- * current epoch, which is the upper part of every fencing token. If etcd loses
- * data, the store is sealed and grants nothing, because clients may still rely
- * on the lost leases. Any arbiter may have granted a lease that no other
- * arbiter has seen. So the longest TTL is known only when all of them have
- * reported the longest TTL that they remember.
+ * The roster lists the arbiters that have used the store in its current epoch.
+ * If etcd loses data, the store is sealed and grants nothing, because clients
+ * may still rely on the lost leases. Any arbiter may have granted a lease that
+ * no other arbiter has seen. So the longest TTL is known only when all of them
+ * have reported the longest TTL that they remember.
  *
  * The roster is stored in the key PREFIX/store. This module does no I/O, and is
  * only for src/store/etcd.

@@ -2,17 +2,14 @@
 /*
  * Decides from what cluster.c has read whether the etcd cluster has lost data;
  * see seal.h. The checks compare the cluster with two sources. One is the store
- * record, the etcd key PREFIX/store. The other is the local state file, in
- * which this handle (the open store of one arbiter, or lock server) remembers
+ * record. The other is the local state file, in which this handle remembers
  * what it has seen.
  *
  * A fencing token consists of an epoch and a revision. If the cluster has lost
  * data, its revisions may repeat, and so could tokens. In that case epoch_min,
  * the lowest epoch that may be used, is raised above every known epoch, first
- * in the state file and then in the store record. That seals the store: it
- * grants and renews nothing until an operator starts a higher epoch. The store
- * record also has the roster, the list of the arbiters that have used the
- * current epoch.
+ * in the state file and then in the store record. That seals the store. The
+ * store record also has the roster.
  */
 #include "store/etcd/seal/seal.h"
 

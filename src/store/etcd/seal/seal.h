@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decides whether the cluster has lost data, and seals the store if it has. A
- * sealed store grants and renews nothing until an operator starts a higher
- * epoch. Only for src/store/etcd; state.h explains the other terms.
+ * Decides whether the cluster has lost data, and seals the store if it has.
+ * Only for src/store/etcd; state.h explains the other terms.
  *
- * The epoch is the upper part of every fencing token, and epoch_min is the
- * lowest epoch that may be used. The store record is the etcd key PREFIX/store,
- * which holds epoch_min and the seal. A round is the series of calls
- * (cluster.h) whose answers are checked here.
+ * epoch_min is the lowest epoch that may be used. The store record holds
+ * epoch_min and the seal. A round is the series of calls (cluster.h) whose
+ * answers are checked here.
  */
 #ifndef HF_STORE_ETCD_SEAL_SEAL_H
 #define HF_STORE_ETCD_SEAL_SEAL_H

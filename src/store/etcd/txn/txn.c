@@ -2,10 +2,7 @@
 /*
  * Translates a transaction of store.h into a transaction of etcd. A transaction
  * of store.h consists of branches, each with its own conditions, `then` actions
- * and `otherwise` actions. The store record is the key PREFIX/store, which
- * identifies the store. A lease record is the key whose existence keeps one of
- * our leases valid, and a backing lease is the etcd lease to which the keys of
- * that lease are attached. A handle is one open instance of the store.
+ * and `otherwise` actions.
  *
  * In etcd, an operation of a transaction can itself be a transaction, called a
  * child here. The conditions of all children see the state before the outermost
@@ -27,12 +24,11 @@
  * on an etcd lease that cannot exist, which makes etcd reject the whole
  * transaction.
  *
- * Every grant of a lock has the condition that the epoch (the upper part of the
- * fencing token) is unchanged. So several branches often begin with the same
- * condition. One such condition is moved to the outermost transaction, where
- * etcd checks it only once. If it fails there, no branch is executed, not even
- * its `otherwise` actions. So the request is then sent again, with the
- * condition left in the branches.
+ * Every grant of a lock has the condition that the epoch is unchanged. So
+ * several branches often begin with the same condition. One such condition is
+ * moved to the outermost transaction, where etcd checks it only once. If it
+ * fails there, no branch is executed, not even its `otherwise` actions. So the
+ * request is then sent again, with the condition left in the branches.
  *
  * etcd commits every transaction that has children, even if it only reads. So a
  * transaction that only reads is sent without children if its form allows that
@@ -336,9 +332,9 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
 /*
  * The transaction changes the keys of a lease in a way that the lease's client
  * must learn of (rule 6 in etcd-store.md). The client learns of it at its next
- * renewal, from the timekeeper, the handle that wrote the lease record last. So
- * build an operation that notifies the timekeeper. It puts the lease record
- * again with the same value, and the timekeeper then finds a new revision.
+ * renewal, from the timekeeper. So build an operation that notifies the
+ * timekeeper. It puts the lease record again with the same value, and the
+ * timekeeper then finds a new revision.
  *
  * If this handle is the timekeeper, it knows of the change anyway. So the put
  * has the condition that the record is newer than this handle's own write

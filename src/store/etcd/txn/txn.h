@@ -11,8 +11,7 @@
 /*
  * Send the transaction of the task's request. Returns false if the request has
  * to wait. That happens if memory ran out, or if the request uses a lease whose
- * lease record (the etcd key that represents the lease) is being created or
- * deleted by another transaction.
+ * lease record is being created or deleted by another transaction.
  */
 bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task);
 /*

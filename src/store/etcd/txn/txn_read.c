@@ -3,9 +3,8 @@
  * Reads etcd's answer to a transaction; see txn_read.h. txn.c describes the
  * form of the transaction.
  *
- * A request consists of branches, each with its own conditions and actions. The
- * store record is the key PREFIX/store, and etcd executes a write only if that
- * key is unchanged. The epoch is the upper part of every fencing token.
+ * A request consists of branches, each with its own conditions and actions.
+ * etcd executes a write only if the store record is unchanged.
  */
 #include "store/etcd/txn/txn_read.h"
 

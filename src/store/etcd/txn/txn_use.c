@@ -6,11 +6,8 @@
  * branch also deletes the record. So a whole lease costs only two commits, and
  * its backing lease is then empty and can be reused.
  *
- * The lease record is the etcd key whose existence keeps one of our leases
- * valid. The backing lease is the etcd lease to which the keys of that lease
- * are attached. A transaction consists of branches, each with its own
- * conditions. A branch has two sides, the actions `then` and the actions
- * `otherwise`.
+ * A transaction consists of branches, each with its own conditions. A branch
+ * has two sides, the actions `then` and the actions `otherwise`.
  */
 #include "store/etcd/txn/txn_use.h"
 
@@ -130,10 +127,10 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
                       const struct hf_etcd_lease *lease)
 {
     /* Deleting the lease record here would free the backing lease for reuse.
-     * That is not allowed for a fixed-term lease (one that is never renewed).
-     * Any handle whose timer for such a lease runs out revokes the backing
-     * lease without checking the record. That would delete the keys of the
-     * lease that has reused the backing lease. */
+     * That is not allowed for a fixed-term lease. Any handle whose timer for
+     * such a lease runs out revokes the backing lease without checking the
+     * record. That would delete the keys of the lease that has reused the
+     * backing lease. */
     if (!lease || !lease->has_record || lease->is_fixed ||
         lease->forbids_reuse || lease->in_flight || find_use(task, lease->id))
         return false;

@@ -4,7 +4,6 @@
  * lease records it creates or deletes, and which keys it attaches. Only for
  * src/store/etcd; state.h explains the other terms.
  *
- * A lease record is the etcd key whose existence keeps one of our leases valid.
  * A transaction consists of branches, each with its own conditions, `then`
  * actions and `otherwise` actions.
  */

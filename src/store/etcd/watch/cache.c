@@ -106,9 +106,9 @@ static void attach(struct hf_etcd *etcd, const struct hf_record *record)
 }
 
 /*
- * A sweep (the periodic reading of all keys in sweep.c) reads at an older
- * revision than the watch may have reached. If the watch has reported a change
- * of this key during the sweep, `record` may be outdated, so it is ignored.
+ * A sweep (sweep.c) reads at an older revision than the watch may have reached.
+ * If the watch has reported a change of this key during the sweep, `record` may
+ * be outdated, so it is ignored.
  */
 void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record)
 {

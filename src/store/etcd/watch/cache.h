@@ -29,9 +29,8 @@ int64_t hf_etcd_count_keys(const void *etcd, hf_lease_id lease);
 void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
                        hf_lease_id lease);
 /*
- * Add a record that the sweep (the periodic reading of all keys; see
- * lease/sweep.h) has read, unless the watch has reported a newer state of its
- * key.
+ * Add a record that the sweep (see lease/sweep.h) has read, unless the watch
+ * has reported a newer state of its key.
  */
 void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record);
 /*

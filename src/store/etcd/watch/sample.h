@@ -16,8 +16,7 @@ static inline struct hf_bytes hf_etcd_bytes(ProtobufCBinaryData data)
 
 /*
  * Update the sample with a key that the watch has reported, or that the sweep
- * (the periodic reading of all keys; see lease/sweep.h) has read. `kv` may be
- * the event of a delete.
+ * (see lease/sweep.h) has read. `kv` may be the event of a delete.
  */
 void hf_etcd_sample(struct hf_etcd *etcd, const Hf__KeyValue *kv);
 /*
