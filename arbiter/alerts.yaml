@@ -156,9 +156,8 @@ groups:
       summary: The audit trail is more than 10 minutes behind.
       description: Check lockaudit tail on {{ $labels.instance }}, and its sink.
   - alert: HoldfastAuditGap
-    # A gap is a range of changes that is missing from the audit trail. lockaudit usually
-    # finds a gap when it starts, so the first sample of the counter may already be above 0.
-    # The second part of the expression catches that case.
+    # lockaudit usually finds a gap when it starts, so the first sample of the counter may
+    # already be above 0. The second part of the expression catches that case.
     expr: |
       increase(holdfast_audit_gaps_total[1h]) > 0
         or (holdfast_audit_gaps_total > 0 unless holdfast_audit_gaps_total offset 1h)

@@ -4,10 +4,9 @@
  * docs/internals/load.md.
  *
  * A "ticket" tracks one request. While the request is being served, it occupies
- * a number of "seats" that reflects its cost. An "identity" is the
- * authenticated name of a client. A request has one of three priorities: urgent
- * (such as a renewal), grant (such as an ACQUIRE) or query (such as a LIST). A
- * "turn" is one iteration of the event loop.
+ * a number of "seats" that reflects its cost. A request has one of three
+ * priorities: urgent (such as a renewal), grant (such as an ACQUIRE) or query
+ * (such as a LIST). A "turn" is one iteration of the event loop.
  */
 #include "arbiter/admission/admission.h"
 

@@ -4,9 +4,8 @@
  * are refused. The model is API Priority and Fairness in Kubernetes;
  * docs/internals/load.md gives the reasons.
  *
- * An identity is the authenticated name of a client (arbiter/identity). Each
- * kind of request has a priority (api/request.def): urgent, such as a renewal
- * or a release; grant, such as an ACQUIRE; or query, such as a LIST.
+ * Each kind of request has a priority (api/request.def): urgent, such as a
+ * renewal or a release; grant, such as an ACQUIRE; or query, such as a LIST.
  *
  * Each identity has one queue for each priority. Each priority gets a share of
  * the time in every turn of the event loop, and within a priority the

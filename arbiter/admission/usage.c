@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Counts the sessions and records that each identity (the authenticated name of
- * a client) has in the store; see usage.h. A session is a lease together with
- * the granted locks, or "holds", that are attached to it. Each counted item is
- * a struct charge.
+ * Counts the sessions and records that each identity has in the store; see
+ * usage.h. Each counted item is a struct charge.
  */
 #include "arbiter/admission/usage.h"
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses and checks the settings for the shard map, which assigns each lock key
- * to one of several etcd clusters; see config_map.h. */
+/* Parses and checks the settings for the shard map; see config_map.h. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the settings for the shard map, which assigns each lock key to one of
- * several etcd clusters. The setting "clusters" lists the clusters, and "tiers"
- * divides them into groups that serve different keys. Only config.c uses this
- * module.
+ * Reads the settings for the shard map. The setting "clusters" lists the
+ * clusters, and "tiers" divides them into groups that serve different keys.
+ * Only config.c uses this module.
  */
 #ifndef ARBITER_CONFIG_CONFIG_MAP_H
 #define ARBITER_CONFIG_CONFIG_MAP_H

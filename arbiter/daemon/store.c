@@ -443,9 +443,9 @@ enum hf_err arbiter_policy_files(const struct arbiter_options *options,
     return error->code;
 }
 
-/* The trail (the history file) is next to the database or the etcd state file.
- * An arbiter on etcd that has no state directory puts the trail into the user's
- * XDG state directory, under a name derived from its settings. */
+/* The trail is next to the database or the etcd state file. An arbiter on etcd
+ * that has no state directory puts the trail into the user's XDG state
+ * directory, under a name derived from its settings. */
 void arbiter_trail_path(const struct arbiter_options *options,
                         char to[ARBITER_TRAIL_PATH_SIZE])
 {

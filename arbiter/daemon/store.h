@@ -52,15 +52,14 @@ uint64_t arbiter_stamp_time(const struct arbiter_options *options,
 /* Return how many commits have written to the store since it was opened. */
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
 
-/* Open the files that hold the arbiter's copy of the policy (the lock classes,
- * the people and the revoked identities). The files are next to its database,
- * or next to its etcd state files. Errors: USAGE, CONFIG. */
+/* Open the files that hold the arbiter's copy of the policy. The files are next
+ * to its database, or next to its etcd state files. Errors: USAGE, CONFIG. */
 enum hf_err arbiter_policy_files(const struct arbiter_options *options,
                                  struct policy_files *files,
                                  struct hf_error *error);
 enum { ARBITER_TRAIL_PATH_SIZE = PATH_MAX + 64 };
 
-/* Write the path of the store's trail (its history file) to `to`. */
+/* Write the path of the store's trail to `to`. */
 void arbiter_trail_path(const struct arbiter_options *options,
                         char to[ARBITER_TRAIL_PATH_SIZE]);
 

@@ -2,12 +2,11 @@
 /*
  * ACQUIRE requests, with their implicit sessions and long polls; see acquire.h.
  *
- * A session is a lease with the locks that are attached to it. If an ACQUIRE
- * names no session, the arbiter opens one for it. A client waits for a key with
- * a series of long polls: the arbiter ends each poll with the status 202, and
- * the client repeats its ACQUIRE with the same grant id, which is a random id
- * for one acquisition. The "wait" is the client's place in the queue of the
- * key, which the arbiter keeps between the polls.
+ * If an ACQUIRE names no session, the arbiter opens one for it. A client waits
+ * for a key with a series of long polls: the arbiter ends each poll with the
+ * status 202, and the client repeats its ACQUIRE with the same grant id, which
+ * is a random id for one acquisition. The "wait" is the client's place in the
+ * queue of the key, which the arbiter keeps between the polls.
  */
 #include "arbiter/dispatch/acquire.h"
 

@@ -3,8 +3,7 @@
  * Passes requests to the shards, and their answers to the clients; see
  * dispatch.h.
  *
- * A shard is one store (an etcd cluster or a SQLite database) with its lock
- * service. An exchange is an HTTP request that is waiting for its answer.
+ * An exchange is an HTTP request that is waiting for its answer.
  */
 #include "arbiter/dispatch/dispatch.h"
 
@@ -141,9 +140,8 @@ static int parse_and_route(struct dispatcher *dispatcher,
     return 0;
 }
 
-/* Pass the request to its shard. A TRAIL request goes first to the trail (the
- * shard's history file). Every other request goes directly to the lock
- * service. */
+/* Pass the request to its shard. A TRAIL request goes first to the trail. Every
+ * other request goes directly to the lock service. */
 static void submit_to_shard(struct dispatcher *dispatcher,
                             struct pending_request *pending)
 {
@@ -311,8 +309,8 @@ static struct shard *next_shard(struct dispatcher *dispatcher,
         return NULL;
     next = route_to_next_shard(dispatcher->shards, pending->shard, request,
                                &pending->listed);
-    /* A write to all clusters, such as a freeze (which blocks grants below a
-     * key prefix), is completed even if its client has disconnected. */
+    /* A write to all clusters, such as a freeze, is completed even if its
+     * client has disconnected. */
     if (pending->exchange ||
         hf_request_row(request)->effect == HF_EFFECT_WRITES)
         return next;
@@ -379,8 +377,8 @@ static void run_shard(struct dispatcher *dispatcher, struct shard *shard)
     probe_tick(shard->probe);
     job_poll_tick(&shard->jobs, shard->service, dispatcher->context);
     trail_tick(shard->trail);
-    /* Rows from the trail (the history file) go through the lock service, which
-     * removes the rows that the client may not see. */
+    /* Rows from the trail go through the lock service, which removes the rows
+     * that the client may not see. */
     while ((request = trail_next_answer(shard->trail))) {
         if (request->answer == HF_ANSWER_FAILED)
             handle_answer(dispatcher, request);

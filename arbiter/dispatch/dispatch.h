@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The dispatcher takes the requests that admission control has let through,
- * passes each to the lock service of its shard (one of the arbiter's stores),
- * and sends the answer to the client. ACQUIRE needs extra handling; see
- * acquire.h.
+ * passes each to the lock service of its shard, and sends the answer to the
+ * client. ACQUIRE needs extra handling; see acquire.h.
  */
 #ifndef ARBITER_DISPATCH_DISPATCH_H
 #define ARBITER_DISPATCH_DISPATCH_H
@@ -39,8 +38,8 @@ void dispatch_request(struct dispatcher *dispatcher,
 void dispatch_disconnect(struct dispatcher *dispatcher,
                          struct hf_exchange *exchange);
 /* Handle the timers that are due, and all answers from the shards, from their
- * trails (history files) and from the policy module. Returns when to call this
- * again at the latest. */
+ * trails and from the policy module. Returns when to call this again at the
+ * latest. */
 struct hf_time dispatch_tick(struct dispatcher *dispatcher);
 /* Return the number of requests in progress. */
 size_t dispatch_count(const struct dispatcher *dispatcher);

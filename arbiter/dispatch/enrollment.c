@@ -2,8 +2,8 @@
 /*
  * Join tokens, and the enrollment and renewal of hosts; see enrollment.h.
  *
- * A host enrolls by presenting a join token, which is a secret from an
- * operator, and gets a client certificate in return.
+ * A host enrolls by presenting a join token and gets a client certificate in
+ * return.
  */
 #include "arbiter/dispatch/enrollment.h"
 
@@ -312,7 +312,7 @@ void enrollment_begin(struct dispatcher *dispatcher,
         pending_free(dispatcher, pending);
     } else {
         /* The records of hosts and join tokens are in the cluster that also
-         * stores the policy (the lock classes and the revocations). */
+         * stores the policy. */
         pending->shard = &shards[policy_home(dispatcher->policy) - shards];
         pending_submit(dispatcher, pending);
     }

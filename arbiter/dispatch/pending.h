@@ -4,9 +4,8 @@
  * also defines the dispatcher, which owns all pending requests. The header is
  * private to arbiter/dispatch.
  *
- * An exchange is an HTTP request that is waiting for its answer. A shard is one
- * of the arbiter's stores with its lock service. A ticket is the record that
- * admission control (arbiter/admission) keeps for a request.
+ * An exchange is an HTTP request that is waiting for its answer. A ticket is
+ * the record that admission control (arbiter/admission) keeps for a request.
  */
 #ifndef ARBITER_DISPATCH_PENDING_H
 #define ARBITER_DISPATCH_PENDING_H

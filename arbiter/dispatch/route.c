@@ -3,9 +3,8 @@
  * Routes requests to shards, and merges the answers of several shards; see
  * route.h and docs/internals/shards.md.
  *
- * A shard is one of the arbiter's stores, such as an etcd cluster. The shard
- * map assigns each lock key to one cluster. The arbiter has a map in its
- * settings ("our map"), and each cluster stores a map too.
+ * The arbiter has a map in its settings ("our map"), and each cluster stores a
+ * map too.
  */
 #include "arbiter/dispatch/route.h"
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Chooses the shard, that is, the etcd cluster, that gets a request. The shard
- * map assigns each lock key to one cluster. Mutual exclusion does not depend on
+ * Chooses the shard that gets a request. Mutual exclusion does not depend on
  * the choice that is made here, because each cluster grants only the keys that
  * its own copy of the map assigns to it.
  */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The health checks of the arbiter; see health.h. They combine the state of the
- * shards (the arbiter's stores, such as etcd clusters), of the policy (its lock
- * classes) and of the load. */
+ * shards, of the policy and of the load. */
 #include "arbiter/node/health.h"
 
 enum hf_err health_check_load(const struct arbiter_node *node,

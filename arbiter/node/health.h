@@ -6,8 +6,8 @@
 #include "arbiter/node/state.h"
 
 /* Can the arbiter grant locks now? It can if each of its stores is able to
- * grant, a policy (a set of lock classes) is in force, and the arbiter is not
- * overloaded. If it cannot, `why` is set to the reason. */
+ * grant, a policy is in force, and the arbiter is not overloaded. If it cannot,
+ * `why` is set to the reason. */
 bool health_can_grant(const struct arbiter_node *node, struct hf_error *why);
 /* Can at least one of the arbiter's stores renew sessions now? If not, `why` is
  * set to the reason. */

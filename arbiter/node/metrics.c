@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Prints the arbiter's metrics for Prometheus; see metrics.h.
- *
- * A shard is one of the arbiter's stores: an etcd cluster, or its SQLite
- * database.
  */
 #include "arbiter/node/metrics.h"
 

@@ -27,8 +27,8 @@ void metrics_head(struct hf_buf *to, const char *name, const char *type,
 /* Append a metric that has one value. */
 void metrics_one(struct hf_buf *to, const char *name, const char *type,
                  const char *help, uint64_t value);
-/* Append a metric that has one sample for each shard, that is, for each store
- * of the arbiter. `values` is in the order of the shards. */
+/* Append a metric that has one sample for each shard. `values` is in the order
+ * of the shards. */
 void metrics_for_shards(const struct arbiter_node *node, struct hf_buf *to,
                         const char *name, const char *type, const char *help,
                         const uint64_t *values);

@@ -71,9 +71,8 @@ struct arbiter_ca_ops {
     bool (*hash)(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE]);
     /* Is this a point on the curve P-256, which `sign` accepts? */
     bool (*is_public_key)(const uint8_t key[HF_PUBLIC_KEY_SIZE]);
-    /* Write the join token for `secret` to `to`. A join token is the line of
-     * text with which a host enrolls. Errors: CONFIG (the arbiter has no
-     * address that other hosts can reach), NOMEM. */
+    /* Write the join token for `secret` to `to`. Errors: CONFIG (the arbiter
+     * has no address that other hosts can reach), NOMEM. */
     enum hf_err (*print_join_token)(struct arbiter_platform *platform,
                                     const uint8_t secret[HF_JOIN_SECRET_SIZE],
                                     char to[HF_JOIN_LINE_SIZE],

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Announces a new policy (a set of lock classes) before it is written; see
- * announce.h. The announcement is a "stamp", which lists the changed classes
- * and stops grants by their old rules. It is written into the epoch record of
- * each cluster, because every grant is conditional on that record.
+ * Announces a new policy before it is written; see announce.h. The announcement
+ * is a "stamp", which lists the changed classes and stops grants by their old
+ * rules. It is written into the epoch record of each cluster, because every
+ * grant is conditional on that record.
  *
  * If a changed class derives the lock key of a job differently than before,
  * this module also checks that the class is not in use. Otherwise the same job

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps the policy (the lock classes, the people and the revoked identities)
- * the same in memory, in the store, and in a local copy, the "state file". The
- * "rules" are the policy without its revocations. In the store, the rules are
- * split into several records, the "parts". One more record, the "head",
- * describes the last change. The revocations have records and a file of their
- * own (revocations.h).
+ * Keeps the policy the same in memory, in the store, and in a local copy, the
+ * "state file". The "rules" are the policy without its revocations. In the
+ * store, the rules are split into several records, the "parts". One more
+ * record, the "head", describes the last change. The revocations have records
+ * and a file of their own (revocations.h).
  *
  * A "round" is one cycle of reading the policy from the store and, if
  * necessary, writing it. Before "lockctl policy apply" writes changed classes,
@@ -128,10 +127,10 @@ struct policy {
 };
 
 /*
- * Return the shard (one of the arbiter's stores) that keeps the policy. It is
- * the first shard whose cluster is in the "coord" tier, which is the group of
- * clusters that serves lock keys by default. The shards are sorted by name, so
- * all arbiters choose the same cluster.
+ * Return the shard that keeps the policy. It is the first shard whose cluster
+ * is in the "coord" tier, which is the group of clusters that serves lock keys
+ * by default. The shards are sorted by name, so all arbiters choose the same
+ * cluster.
  */
 const struct shard *policy_home(const struct policy *policy)
 {
@@ -641,11 +640,11 @@ static void finish_round(struct policy *policy, const struct hf_error *error)
                             "it is revoked only at this arbiter so far, which "
                             "goes on trying to store that");
     /*
-     * An EPOCH_ADVANCE raises the epoch (the upper part of all fencing tokens),
-     * which may be needed to make the store usable again after a loss of data.
-     * So submit the request to its shard even if reading or writing the policy
-     * has failed. The exception is a request with a `name`: it initializes a
-     * new cluster, which needs a stored policy.
+     * An EPOCH_ADVANCE raises the epoch, which may be needed to make the store
+     * usable again after a loss of data. So submit the request to its shard
+     * even if reading or writing the policy has failed. The exception is a
+     * request with a `name`: it initializes a new cluster, which needs a stored
+     * policy.
      */
     if (request->kind == HF_REQUEST_EPOCH_ADVANCE &&
         (!error || !request->in.advance.name[0]))

@@ -75,7 +75,7 @@ policy_access(const struct arbiter_context *context,
               const struct policy_document *document);
 /* Return the revocations that are in force; valid until policy_close. */
 const struct revocations *policy_revocations(const struct policy *policy);
-/* Return the shard (one of the arbiter's stores) that holds the policy. */
+/* Return the shard that holds the policy. */
 const struct shard *policy_home(const struct policy *policy);
 /* Return the longest TTL that a running job may have, under the current policy
  * or an earlier one. */

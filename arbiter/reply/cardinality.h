@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Counts the distinct keys that are locked in each namespace (the first
- * segments of a key) in an hour, using a fixed amount of memory. This finds
- * applications that take one lock for each database record. The module does no
- * I/O.
+ * Counts the distinct keys that are locked in each namespace in an hour, using
+ * a fixed amount of memory. This finds applications that take one lock for each
+ * database record. The module does no I/O.
  *
  * For each namespace we keep the smallest hashes of its keys. The count is
  * exact until the list of hashes is full. After that, the largest hash in the

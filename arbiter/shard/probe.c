@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The health probe of a shard, which is one of the arbiter's stores; see
- * probe.h. Every two seconds the probe sends a series of requests, called a
- * round. Each answer triggers the next request of the round: MAP_SHOW (only on
- * etcd), EPOCH_SHOW, FREEZE_LIST and LIST. If the store has many locks, some
- * rounds end before LIST.
+ * The health probe of a shard; see probe.h. Every two seconds the probe sends a
+ * series of requests, called a round. Each answer triggers the next request of
+ * the round: MAP_SHOW (only on etcd), EPOCH_SHOW, FREEZE_LIST and LIST. If the
+ * store has many locks, some rounds end before LIST.
  */
 #include "arbiter/shard/probe.h"
 

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The health probe of one shard, that is, of one store of the arbiter. Every
- * two seconds it sends a round of requests to the lock service, as a client
- * would. They show whether the store answers, whether it is sealed (refuses
- * grants because it may have lost data), and how many locks are held. /readyz
- * and /metrics report the results.
+ * The health probe of one shard. Every two seconds it sends a round of requests
+ * to the lock service, as a client would. They show whether the store answers,
+ * whether it is sealed, and how many locks are held. /readyz and /metrics
+ * report the results.
  */
 #ifndef ARBITER_SHARD_PROBE_H
 #define ARBITER_SHARD_PROBE_H

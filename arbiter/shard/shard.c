@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Creates and runs the shards of an arbiter; see shard.h. A shard is one store
- * with its lock service, its health probe and its history file. */
+/* Creates and runs the shards of an arbiter; see shard.h. */
 #include "arbiter/shard/shard.h"
 
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The stores of an arbiter. A shard is one store together with the lock
- * service, the health probe and the trail (the history file) that belong to it.
- * An arbiter has one shard, or one for each etcd cluster in its settings.
- * docs/internals/shards.md explains how keys are divided among the shards.
+ * service, the health probe and the trail that belong to it. An arbiter has one
+ * shard, or one for each etcd cluster in its settings. docs/internals/shards.md
+ * explains how keys are divided among the shards.
  */
 #ifndef ARBITER_SHARD_SHARD_H
 #define ARBITER_SHARD_SHARD_H

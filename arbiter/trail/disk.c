@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The threads that write and read the trail, which is the SQLite file with the
- * history of the locks; see disk.h. The writer thread copies the changes of the
- * store to the file. */
+/* The threads that write and read the trail; see disk.h. The writer thread
+ * copies the changes of the store to the trail. */
 #include "arbiter/trail/disk.h"
 
 #include <fcntl.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The two worker threads that do the blocking I/O on a trail, which is the
- * SQLite file with the history of the locks. One writes and the other reads.
- * Each worker shares one struct with the event loop, which may use that struct
- * only while the worker is parked, that is, waiting for the loop to resume it
- * (see struct arbiter_worker). This module is private to arbiter/trail.
+ * The two worker threads that do the blocking I/O on a trail. One writes and
+ * the other reads. Each worker shares one struct with the event loop, which may
+ * use that struct only while the worker is parked, that is, waiting for the
+ * loop to resume it (see struct arbiter_worker). This module is private to
+ * arbiter/trail.
  */
 #ifndef ARBITER_TRAIL_DISK_H
 #define ARBITER_TRAIL_DISK_H

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The event loop's side of a trail, which is the SQLite file with the history
- * of the locks in one store. A writer thread learns of changes through WATCH
- * requests, and commits them to the file in batches. A reader thread answers
- * the queries of clients. The loop submits the writer's requests to the lock
- * service, and passes the queries to the reader.
+ * The event loop's side of a trail. A writer thread learns of changes through
+ * WATCH requests, and commits them to the trail in batches. A reader thread
+ * answers the queries of clients. The loop submits the writer's requests to the
+ * lock service, and passes the queries to the reader.
  */
 #include "arbiter/trail/trail.h"
 
