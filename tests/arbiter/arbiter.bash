@@ -5,8 +5,7 @@
 . "$HF_SRC/tests/lib/period.bash"
 . "$HF_SRC/tests/lib/wait.bash"
 
-# Creates $D, the folder of the test. The class files, each of which defines a set of rules
-# for locks, are in $D/classes.
+# Creates $D, the folder of the test. The class files are in $D/classes.
 arbiter_setup() {
     D=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-arbiter.XXXXXX") || return 1
     mkdir "$D/classes"

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers for hosts that enroll with a join token, the secret with which a new host obtains
-# its client certificate. The folder $D/NAME stands for the /etc/holdfast of the host NAME.
-# Load this file after arbiter.bash.
+# Helpers for hosts that enroll with a join token. The folder $D/NAME stands for the
+# /etc/holdfast of the host NAME. Load this file after arbiter.bash.
 
 # at HOST COMMAND...: run COMMAND with the settings of HOST.
 at() { env -u HOLDFAST_STORE HOLDFAST_CONFIG="$D/$1/holdfast.yaml" "${@:2}"; }

@@ -1,8 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests how hosts enroll themselves with a join token and renew their certificates, and that
-# an attacker cannot misuse either step. A join token is a secret with which a new host
-# obtains its client certificate.
+# an attacker cannot misuse either step.
 load arbiter
 load hosts
 load join

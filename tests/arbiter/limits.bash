@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Helpers for the tests of freezes and quotas on SQLite and on etcd. Loaded by
-# tests/arbiter/limits.bats and tests/etcd/limits.bats. A freeze is an operator's order to
-# grant no new locks on certain keys.
+# tests/arbiter/limits.bats and tests/etcd/limits.bats.
 
 limits_setup() {
     arbiter_setup

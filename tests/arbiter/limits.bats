@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests freezes and quotas, both through an arbiter with its own database and without an
-# arbiter. A freeze is an operator's order to grant no new locks on certain keys.
+# arbiter.
 load arbiter
 load ../cli/cron
 load limits

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers for the tests of the policy (the rules for locks and for who may take them) and of
-# revoked hosts, on SQLite and on etcd. Loaded by tests/arbiter/policy.bats and
-# tests/etcd/policy.bats.
+# Helpers for the tests of the policy and of revoked hosts, on SQLite and on etcd. Loaded by
+# tests/arbiter/policy.bats and tests/etcd/policy.bats.
 
 # certificate FILE NAME [EXTENSION]: create $D/FILE.pem, with a certificate for NAME and its
 # key. It is signed by $D/ca.pem.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests an arbiter with its own database: its policy (the rules for locks and for who may
-# take them), revoked hosts, and read-only access.
+# Tests an arbiter with its own database: its policy, revoked hosts, and read-only
+# access.
 load ../lib/recipe
 load arbiter
 load policy

@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests who may lock which keys: the fields `allow` and `operators` of a class. A class is a
-# named set of rules for locks.
+# Tests who may lock which keys: the fields `allow` and `operators` of a class.
 load arbiter
 
 setup() {

@@ -34,9 +34,8 @@ has() { metrics && grep -qxF -- "$1" "$D/metrics"; }
     within 10 answers 200 GET /readyz
     answers 201 POST /v1/locks/a/b/c '{"ttl_ms":600000}'
     revision=$(ask GET /v1/epoch | sed -n 's/.*"record_revision":\([0-9]*\).*/\1/p')
-    # Advance the epoch, the upper part of all fencing tokens. The request waits until the
-    # existing leases have ended. Meanwhile the store is sealed, which means that it grants
-    # nothing.
+    # Advance the epoch. The request waits until the existing leases have ended. Meanwhile
+    # the store is sealed.
     curl -s --unix-socket "$socket" http://x/v1/epoch \
         -d "{\"record_revision\":$revision,\"why\":\"test\"}" >"$D/advance" 3>&- &
     pids+=("$!")

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Helpers that make one system call of an otherwise normal lockrun fail. lockrun is linked
 # statically, so a preloaded library would not work. Instead, strace makes the nth call of a
-# given kind fail. The job itself is not affected. The guardian is a process between lockrun
-# and the job, which kills the job if lockrun cannot.
+# given kind fail. The job itself is not affected.
 . "${BASH_SOURCE[0]%/*}/../cli/lockrun.bash"
 
 attack_setup() {

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests failing system calls like run.bats, but makes the nth call fail in each process:
-# lockrun, its guardian, and the job's process before execve. The guardian is a process
-# between lockrun and the job, which kills the job if lockrun cannot.
+# lockrun, its guardian, and the job's process before execve.
 bats_require_minimum_version 1.5.0
 . "${BATS_TEST_DIRNAME}/attack.bash"
 setup() { attack_setup; }

@@ -1,8 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockaudit archive`, `verify` and `import`, with a folder and with S3. An archive is
-# a copy of the audit history. It consists of numbered files, called segments, with one row
-# for each change of a lock.
+# Tests `lockaudit archive`, `verify` and `import`, with a folder and with S3. An archive
+# consists of numbered files, called segments, with one row for each change of a lock.
 load ../fence/lib
 . "$HF_SRC/tests/fence/s3.bash"
 . "$HF_SRC/tests/audit/story.bash"

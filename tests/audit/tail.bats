@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockaudit tail`, which copies the history of locks into a "sink": an SQLite file or
-# a ClickHouse table. It must copy every change once, in order and with its cause, or else
+# Tests `lockaudit tail`, which copies the history of locks into a sink: an SQLite file or a
+# ClickHouse table. It must copy every change once, in order and with its cause, or else
 # write a row that marks the missing changes as a gap. Each arbiter also keeps the history
-# in a file of its own, its "trail".
+# in its trail.
 #
 # For a long run of the tests "a tail that is killed...", set HF_AUDIT_CHANGES=1000000 and
 # HF_AUDIT_KILLS=200. For the test "a sink that is away...", set HF_AUDIT_CHANGES=500000.

@@ -1,9 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the trail, the file in which each arbiter records who held which lock. It must work
-# without any setup, its answers must be either right or "not known", and its failures must
-# not affect locks. For a long run of the test "after many changes...", which prints its
-# timings, set HF_AUDIT_CHANGES=1000000.
+# Tests the trail. It must work without any setup, its answers must be either right or "not
+# known", and its failures must not affect locks. For a long run of the test "after many
+# changes...", which prints its timings, set HF_AUDIT_CHANGES=1000000.
 load ../arbiter/arbiter
 load ../arbiter/force
 load ../etcd/etcd

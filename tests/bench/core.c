@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Measures the elapsed time and the memory that the core (the lock service's
- * state machine in src/core) needs while very many clients hold or wait for
- * keys, and prints a table. The store is simulated, and its cost is not
- * counted.
+ * Measures the elapsed time and the memory that the core needs while very many
+ * clients hold or wait for keys, and prints a table. The store is simulated,
+ * and its cost is not counted.
  *
  * usage: core
  */

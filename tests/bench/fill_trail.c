@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fills an arbiter's trail (its history file) with many runs for
- * tests/bench/history, using the real writer. The runs are spread over the last
- * 20 hours and over the keys bench/job/N, and one in a hundred has failed. An
- * arbiter on a new etcd cluster can append to this file, just as it appends to
- * its old trail after its store was replaced.
+ * Fills an arbiter's trail with many runs for tests/bench/history, using the
+ * real writer. The runs are spread over the last 20 hours and over the keys
+ * bench/job/N, and one in a hundred has failed. An arbiter on a new etcd
+ * cluster can append to this file, just as it appends to its old trail after
+ * its store was replaced.
  *
  * usage: fill_trail FILE RUNS KEYS
  */

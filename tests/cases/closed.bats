@@ -3,8 +3,7 @@
 # Tests jobs that close all inherited descriptors. One of these keeps a file of the store
 # locked, by which other lockruns normally see that the job is alive. The key must become
 # free only when the job's processes are gone, even if lockrun or its guardian has been
-# killed. The guardian is a process between lockrun and the job, which kills the job if
-# lockrun cannot.
+# killed.
 #
 # One case cannot be handled: lockrun and its guardian are both killed, and the job has no
 # cgroup. Then nothing can find the job's processes. If they write after the lease has

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests what happens when the holder, the store, or all traces of both suddenly disappear.
-# Besides its database, the store has a "session file" for each lease, which in these tests
+# Besides its database, the store has a session file for each lease, which in these tests
 # is in the directory PATH.run.
 load ../cli/lockrun
 
@@ -35,9 +35,8 @@ rebooted() {
 @test "after a reboot the key is free immediately, and the next token is higher" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
-    # Run the job as a user who cannot create a cgroup. Once lockrun and its guardian (the
-    # job's parent process) are killed, only a reboot can then prove that all processes of
-    # the job are dead.
+    # Run the job as a user who cannot create a cgroup. Once lockrun and its guardian are
+    # killed, only a reboot can then prove that all processes of the job are dead.
     chown 65534:65534 . store
     setpriv --reuid 65534 --regid 65534 --clear-groups lockrun --key t/n/k --ttl 600s -- \
         sh -c 'echo "$LOCK_TOKEN" >up.new; mv up.new up; exec sleep 300' 2>err 3>&- &

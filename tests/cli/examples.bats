@@ -370,9 +370,8 @@ has_namespaces() {
 @test "loop.sh: if the lease is not renewed during a step, no other step starts" {
     mkdir many
     touch many/{a,b}
-    # The ancestors of this step are loop.sh, lockrun's helper process (the guardian) and
-    # lockrun. The step stops lockrun, so that nobody renews the lease, and takes longer
-    # than STEP.
+    # The ancestors of this step are loop.sh, the guardian and lockrun. The step stops
+    # lockrun, so that nobody renews the lease, and takes longer than STEP.
     cat >step <<'END'
 #!/bin/sh
 echo "$1" >>done

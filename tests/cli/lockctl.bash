@@ -10,15 +10,15 @@ lockctl_setup() {
     unset NO_COLOR COLUMNS LOCK_KEY LOCK_SESSION
     export TZ=UTC
     pids=()
-    # Values that the tools print: the store, its first epoch (the upper part of its fencing
-    # tokens), and the prefix of the keys that lockrun derives if it has no --key.
+    # Values that the tools print: the store, its first epoch, and the prefix of the keys
+    # that lockrun derives if it has no --key.
     PLACE=$D/store/db EPOCH=1 OWN=local/default
     arbiter_pid=
     [ -z "${HF_THROUGH_ARBITER-}" ] || through_arbiter
 }
 
-# HF_THROUGH_ARBITER=yes gives each test an arbiter instead of an embedded store (an SQLite
-# file that the tools open themselves); see tests/cli/through-arbiter.
+# HF_THROUGH_ARBITER=yes gives each test an arbiter instead of an embedded store; see
+# tests/cli/through-arbiter.
 through_arbiter() {
     PLACE=unix:$D/arbiter.socket EPOCH=100
     mkdir -p "$D/arbiter"
@@ -105,8 +105,8 @@ token_of() {
     lockctl show "$1" | sed -n 's/^token  *\([0-9]*\) .*/\1/p' | head -n 1
 }
 
-# kills_both PID: kill a lockrun and its guardian (the job's parent process), before one of
-# them can react to the death of the other.
+# kills_both PID: kill a lockrun and its guardian, before one of them can react to the
+# death of the other.
 kills_both() {
     local child
     kill -STOP "$1"

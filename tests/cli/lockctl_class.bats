@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockctl class ls`, `class lint` and `class show`. A class is a named set of rules
-# for locks.
+# Tests `lockctl class ls`, `class lint` and `class show`.
 load lockctl
 
 setup() { lockctl_setup; }

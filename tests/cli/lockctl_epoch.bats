@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockctl epoch show` and `epoch advance`. The epoch is the upper part of every
-# fencing token.
+# Tests `lockctl epoch show` and `epoch advance`.
 load lockctl
 
 setup() { lockctl_setup; }

@@ -1,8 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests that waiting costs no CPU time: neither lockrun nor its guardian may poll in a busy
-# loop, whatever they wait for. The guardian is a process between lockrun and the job, which
-# kills the job if lockrun cannot.
+# loop, whatever they wait for.
 load lockrun
 
 setup() { lockrun_setup; }

@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests what a caller passes to the command through descriptors and through variables that
 # name a process, such as the sockets of a service manager and make's jobserver. lockrun
-# must pass these on, and its guardian must not keep any of them open. The guardian is a
-# process between lockrun and the job, which kills the job if lockrun cannot.
+# must pass these on, and its guardian must not keep any of them open.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -163,9 +162,9 @@ END
     ! make --help | grep -q jobserver-style || style=--jobserver-style=pipe
     make -s -j3 $style plain >out.plain
     make -s -j3 $style all >out.held
-    # The job gets only two additional descriptors: the session file (the file that holds
-    # the expiry of a lease), and the pipe by which lockrun tells leftover processes from
-    # daemons (the "marker" of src/job/daemons.h).
+    # The job gets only two additional descriptors: the session file, and the pipe by
+    # which lockrun tells leftover processes from daemons (the "marker" of
+    # src/job/daemons.h).
     [ "$(head -n 1 out.held)" = "$(head -n 1 out.plain)" ]
     [ -z "$(comm -23 <(sort out.plain) <(sort out.held))" ]
     [ "$(comm -13 <(sort out.plain) <(sort out.held) | wc -l)" = 2 ]

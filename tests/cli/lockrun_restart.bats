@@ -23,9 +23,8 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
 @test "the collectors of --output-on-failure do not accumulate as zombies" {
     begins --restart --output-on-failure -- sh -c 'echo $$ >>pids; exit 3'
     within 30 has_lines pids 3
-    # The collector is the child process of lockrun that saves the job's output. It sends no
-    # SIGCHLD, so the last run's collector may remain a zombie until the pause between two
-    # runs ends.
+    # The collector sends no SIGCHLD, so the last run's collector may remain a zombie until
+    # the pause between two runs ends.
     has_one_child_at_most() { [ "$(children_of "$started" | wc -w)" -le 1 ]; }
     within 20 has_one_child_at_most
     kill "$started"

@@ -440,8 +440,7 @@ killed_together() {
         job=$(cat up)
         pids+=("$job")
         kill -9 "$started" "$job"
-        # At this moment the killed lockrun's guardian (the job's parent process) is usually
-        # still running.
+        # At this moment the killed lockrun's guardian is usually still running.
         runs ${AS-} lockrun --key t/n/k -n -- true
         [ "$status" = 0 ] || { echo "try $try: $output"; false; }
     done

@@ -49,8 +49,8 @@ go_module() {
 }
 
 # Enrolls this host, and guards the table as the README in $1 says. It first drops the
-# fence's mark (the highest token that it has accepted) from the previous test, because each
-# test has a new arbiter whose tokens start again.
+# fence's mark from the previous test, because each test has a new arbiter whose tokens
+# start again.
 prepare_example() {
     mkdir state
     https_start

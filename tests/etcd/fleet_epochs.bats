@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockctl epoch advance` with several arbiters: which locks it ends, and which leases
-# it waits for. The command raises the epoch, the upper part of all fencing tokens.
+# it waits for.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests join tokens, the secrets with which new hosts obtain their certificates, with two
-# arbiters on one etcd. The other tests of join tokens are in arbiter/join_tokens.bats.
+# Tests join tokens with two arbiters on one etcd. The other tests of join tokens are in
+# arbiter/join_tokens.bats.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load ../arbiter/join

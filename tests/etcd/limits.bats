@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests freezes and quotas with two arbiters on one cluster. shards.bats tests them with
-# several clusters. A freeze is an operator's order to grant no new locks on certain keys.
+# several clusters.
 load ../arbiter/arbiter
 load ../arbiter/limits
 load etcd

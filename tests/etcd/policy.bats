@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests that several arbiters obey one policy, on real etcd clusters. The policy is kept in
-# etcd, and consists mainly of classes, which are named sets of rules for locks.
+# Tests that several arbiters obey one policy, on real etcd clusters.
 load ../arbiter/arbiter
 load ../arbiter/policy
 load etcd

@@ -1,9 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockctl cluster snapshot`, `restore` and `drill` (a trial restore). A restore ends
-# by advancing the epoch, the upper part of all fencing tokens. Until then the store is
-# "sealed", and grants nothing. A "witness" is a folder or bucket that records outside etcd
-# which epochs have been used. HF_RESTORE_KILLS=all kills a restore at each of its steps.
+# by advancing the epoch. Until then the store is sealed. HF_RESTORE_KILLS=all kills a
+# restore at each of its steps.
 load restore
 
 @test "the manual's two cron lines work, and so does its restore after two disks are lost" {

@@ -1,9 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the seal, which stops all grants after etcd has lost data, until an operator
-# advances the epoch (the upper part of all fencing tokens). Real clusters lose data in each
-# known way, and must be sealed. Then they go through everyday trouble, and must not be
-# sealed.
+# Tests the seal. Real clusters lose data in each known way, and must be sealed. Then they
+# go through everyday trouble, and must not be sealed.
 load ../arbiter/arbiter
 load etcd
 

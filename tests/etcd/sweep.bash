@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# A scenario for the sweep, the arbiter's periodic search for leftover keys in etcd. An
-# arbiter dies after it has deleted the record of a lease, and the next arbiter must remove
-# the keys of that lease. The file that loads this one defines `serve`.
+# A scenario for the sweep. An arbiter dies after it has deleted the record of a lease, and
+# the next arbiter must remove the keys of that lease. The file that loads this one defines
+# `serve`.
 
 sweeps() {
     # The range of all keys below /holdfast/lease/, in base64.

@@ -1,9 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Runs tests/store/timekeeper.c against a real etcd. That program tests the rules for the
-# timekeeper, the arbiter that runs the timer of a lease. This file also runs the program
-# with "mutants", which are patches that each leave out one rule, and checks that it then
-# fails.
+# timekeeper. This file also runs the program with "mutants", which are patches that each
+# leave out one rule, and checks that it then fails.
 load etcd
 
 setup() {

@@ -1,8 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockfence file read`. A holder claims a file before it reads: it raises the file's
-# mark (the highest token accepted so far) to its own token, so that older holders are
-# refused and no update is lost.
+# mark to its own token, so that older holders are refused and no update is lost.
 
 load lib
 load increments

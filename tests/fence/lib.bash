@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers that all tests of the fences share. Load them with `load lib`. A fence is the
-# check by which a resource refuses outdated fencing tokens.
+# Helpers that all tests of the fences share. Load them with `load lib`.
 bats_require_minimum_version 1.5.0
 
 # The tests themselves may run under lockrun: ignore its variables.

@@ -56,8 +56,7 @@ pg_stop() {
 # Run SQL with psql; returns its exit status.
 sql() { psql -X -q -At -v ON_ERROR_STOP=1 "$@"; }
 
-# Creates a new database for one test, and installs the guard, the SQL code that checks
-# fencing tokens.
+# Creates a new database for one test, and installs the guard.
 pg_fresh() {
     sql -d postgres -c 'DROP DATABASE IF EXISTS t WITH (FORCE)' 2>/dev/null
     sql -d postgres -c 'CREATE DATABASE t'

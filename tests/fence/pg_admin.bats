@@ -1,9 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests that the guard (the SQL functions and triggers that check fencing tokens) does not
-# get in the way of running a database: dumps, restores, replication, migrations and
-# repeated installations. The role app owns the database and its tables. The role postgres
-# owns the marks, which are the highest accepted token of each key.
+# Tests that the guard does not get in the way of running a database: dumps, restores,
+# replication, migrations and repeated installations. The role app owns the database and
+# its tables. The role postgres owns the marks.
 
 load lib
 load pg

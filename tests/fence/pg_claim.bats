@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests the claim in PostgreSQL. Before a new holder reads, it claims the key: it records
 # its token in the database, so that older holders can no longer write. No older holder may
-# be able to prevent that claim. The "guard" is the SQL code that checks the token of each
-# write.
+# be able to prevent that claim.
 
 load lib
 load pg

@@ -1,8 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the guard, the SQL functions and triggers with which PostgreSQL refuses outdated
-# fencing tokens: its rules, at every isolation level, and for every way to write. The
-# "mark" of a key is the highest token that the guard has accepted for it.
+# Tests the guard: its rules, at every isolation level, and for every way to write.
 
 load lib
 load pg

@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockfence pg run` and `pg write`, directly and through a connection pooler. A
 # refusal must give one clear line and its own exit status, and must leave no partial write.
-# The "guard" is the SQL code in the database that refuses outdated fencing tokens. The
-# "mark" of a key is the highest token that the guard has accepted for it.
 
 load lib
 load pg

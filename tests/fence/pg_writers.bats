@@ -1,9 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the guard, the SQL code that refuses outdated fencing tokens, with 64 concurrent
-# writers with different tokens, while server processes are killed. Then the history in the
-# tables is checked. HF_FENCE_SECONDS=60 runs a minute at each isolation level instead of a
-# few seconds.
+# Tests the guard with 64 concurrent writers with different tokens, while server processes
+# are killed. Then the history in the tables is checked. HF_FENCE_SECONDS=60 runs a minute
+# at each isolation level instead of a few seconds.
 
 load lib
 load pg

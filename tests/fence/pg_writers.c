@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Runs many concurrent writers with different tokens for one key against the
- * PostgreSQL fence, for pg_writers.bats. Each transaction calls the guard (the
- * SQL function that checks its token), increments a register, and inserts the
- * register's new value and the writer's token into a history table. The
- * register's row lock orders the transactions independently of the guard. This
- * program only counts the outcomes; the test checks the history in SQL.
+ * PostgreSQL fence, for pg_writers.bats. Each transaction calls the guard,
+ * increments a register, and inserts the register's new value and the writer's
+ * token into a history table. The register's row lock orders the transactions
+ * independently of the guard. This program only counts the outcomes; the test
+ * checks the history in SQL.
  *
  * usage: pg_writers SECONDS WRITERS LEVEL [ACCEPTED REFUSED LOST]
  *

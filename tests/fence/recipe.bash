@@ -4,8 +4,7 @@
 #
 # Each file in recipes/ defines these functions for one recipe. They use files in the
 # current directory, and take token and session from LOCK_TOKEN and LOCK_SESSION. A recipe
-# protects one stored value, and its mark is the highest token that it has accepted. A new
-# holder makes a "claim" before it reads: it raises the mark to its own token.
+# protects one stored value.
 #
 #   recipe_start        starts the server and installs the recipe, or skips the test
 #   recipe_reset        removes the mark, and sets the value to 0

@@ -1,9 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Runs the recipes in docs/fencing.md and lockfence(1) as they are printed, each with the
-# tokens and rules that every fence is tested with. The slow tests are in release/. A recipe
-# keeps a "mark", the highest token that it has accepted. A holder makes a "claim" before it
-# reads: it raises the mark to its own token.
+# tokens and rules that every fence is tested with. The slow tests are in release/.
 
 load lib
 load recipe

@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockfence s3`: its rules, its requests, and faults of the store. The tests run
-# against s3_server.py, which compares each signature with that of botocore. The "mark" of
-# an object is the highest token that it has accepted. A read with a token writes a "claim":
-# a second object that records this token, so that older holders are refused.
+# against s3_server.py, which compares each signature with that of botocore. A read with a
+# token writes a "claim": a second object that records this token, so that older holders are
+# refused.
 
 load lib
 . "$HF_SRC/tests/fence/s3.bash"

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzzes the parser of class files. A class is a named set of rules for locks,
- * such as the limits on their TTL. If the input is refused, the error must name
- * the file, and the caller's struct hf_class must be unchanged. If the input is
- * accepted, all values must be within their limits, and writing the class and
- * parsing it again must give the same class.
+ * Fuzzes the parser of class files. If the input is refused, the error must
+ * name the file, and the caller's struct hf_class must be unchanged. If the
+ * input is accepted, all values must be within their limits, and writing the
+ * class and parsing it again must give the same class.
  */
 #include <string.h>
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzzes the "mark" of a fenced file. The mark records the highest fencing
- * token that was used with the file, and is stored in two copies, each with a
- * checksum. If the input contains a valid mark, the target writes the mark
+ * Fuzzes the mark of a fenced file. The mark is stored in two copies, each with
+ * a checksum. If the input contains a valid mark, the target writes the mark
  * again. The result must be readable. If that write is interrupted at any byte,
  * the old mark must still be found. Each input is used twice: unchanged, and
  * with corrected checksums.

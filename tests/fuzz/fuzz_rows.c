@@ -240,9 +240,8 @@ static void watch(struct bed *bed)
 }
 
 /*
- * Ask the service to advance the epoch, the counter that forms the high part of
- * every token. Whatever the store's record of the epoch contains, the request
- * must be answered. The answer may be an error.
+ * Ask the service to advance the epoch. Whatever the store's record of the
+ * epoch contains, the request must be answered. The answer may be an error.
  */
 static void advance(struct bed *bed)
 {

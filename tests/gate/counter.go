@@ -2,10 +2,10 @@
 
 package main
 
-// Counters that test the fences (the checks of fencing tokens) for lost updates, one for
-// each kind of fence. Jobs read a counter and write it back through lockfence. A counter is
-// a text that starts as "0". An increment appends "." and a unique number, so the final
-// text shows which increments have taken effect.
+// Counters that test the fences for lost updates, one for each kind of fence. Jobs read a
+// counter and write it back through lockfence. A counter is a text that starts as "0". An
+// increment appends "." and a unique number, so the final text shows which increments have
+// taken effect.
 
 import (
 	"errors"

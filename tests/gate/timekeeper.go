@@ -2,9 +2,8 @@
 
 package main
 
-// Faults of a lease's "timekeeper": the arbiter that gets the renewals of that lease, and
-// runs its expiry timer. Each fault lasts until the other arbiter has taken over the leases
-// and has ended those that expired.
+// Faults of a lease's timekeeper. Each fault lasts until the other arbiter has taken over
+// the leases and has ended those that expired.
 
 import (
 	"context"

@@ -3,8 +3,7 @@
 package main
 
 // Asks each arbiter who held a key at random moments, and checks the answers against the
-// recorded history. An arbiter answers from its "trail", its own log of changes. A "gap" is
-// a period whose changes the trail lacks.
+// recorded history. An arbiter answers from its trail.
 
 import (
 	"encoding/json"

@@ -1,8 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests that the guardian, the process that kills a job if lockrun cannot, is invisible to
-# the caller. It must keep none of the caller's descriptors open, and the job must have the
-# same session and terminal as without it.
+# Tests that the guardian is invisible to the caller. It must keep none of the caller's
+# descriptors open, and the job must have the same session and terminal as without it.
 load guardian
 
 setup() { guardian_setup; }

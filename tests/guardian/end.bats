@@ -1,8 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests other ways in which a job ends: a service manager signals all processes, memory runs
-# out, or processes cannot be killed. The guardian is a process between lockrun and the job,
-# which kills the job if lockrun cannot.
+# out, or processes cannot be killed.
 load guardian
 
 setup() { guardian_setup; }

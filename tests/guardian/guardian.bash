@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers for the tests of the guardian, the process between lockrun and the job that kills
-# the job if lockrun cannot. In addition to lockrun.bash, they provide jobs whose processes
-# detach themselves, a "witness" file whose lock shows if two jobs overlap, and ways to run
-# without a cgroup.
+# Helpers for the tests of the guardian. In addition to lockrun.bash, they provide jobs
+# whose processes detach themselves, a "witness" file whose lock shows if two jobs overlap,
+# and ways to run without a cgroup.
 . "${BASH_SOURCE[0]%/*}/../cli/lockrun.bash"
 
 guardian_setup() {

@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests a lockrun that is killed at random moments. Nothing of its job may remain, two jobs
 # must never overlap, and the next job must not have to wait until the lease expires.
-# HF_TRIES sets the number of tries per loop; `make long` uses 200. The guardian is a
-# process between lockrun and the job, which kills the job if lockrun cannot.
+# HF_TRIES sets the number of tries per loop; `make long` uses 200.
 load guardian
 
 setup() { guardian_setup; }

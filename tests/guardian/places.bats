@@ -1,9 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests that a job does not outlive its lock if lockrun is killed, or is stopped for longer
-# than its lease, or if the guardian (the process that kills the job if lockrun cannot) is
-# killed. The tests run where the job's processes are hard to track: without a usable
-# cgroup, without a usable /proc, and in pid namespaces.
+# than its lease, or if the guardian is killed. The tests run where the job's processes are
+# hard to track: without a usable cgroup, without a usable /proc, and in pid namespaces.
 load guardian
 
 setup() {

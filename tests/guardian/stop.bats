@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests a lockrun that is stopped beyond its lease: alone, with its job, or with everything
 # including its guardian. HF_TRIES sets the number of tries per loop; `make long` uses 200.
-# The guardian is a process between lockrun and the job, which kills the job if lockrun
-# cannot.
 load guardian
 
 setup() { guardian_setup; }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Drives one core (the lock service's state machine, struct hf_core) with very
- * many clients, over the simulated store. It counts the core's steps and store
- * requests, and measures the time that elapses inside the core only. Used by
- * test_core_load and tests/bench/core.c.
+ * Drives one core (struct hf_core) with very many clients, over the simulated
+ * store. It counts the core's steps and store requests, and measures the time
+ * that elapses inside the core only. Used by test_core_load and
+ * tests/bench/core.c.
  */
 #ifndef HF_TESTS_LOAD_H
 #define HF_TESTS_LOAD_H

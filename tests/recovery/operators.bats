@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests a restore while a second operator advances the epoch, or restores another snapshot.
-# The epoch is the upper part of all fencing tokens, and a restore ends by advancing it.
+# A restore ends by advancing the epoch.
 load ../etcd/restore
 
 # begin_restore: start a restore in the background, and return when it has begun to wait for
@@ -79,8 +79,7 @@ overtake_restore() {
 }
 
 # Begins to restore a cluster whose last epoch was 1500. Then kills the restore while it
-# waits, and takes away the witness, the folder that records outside etcd which epochs have
-# been used.
+# waits, and takes away the witness.
 lose_witness_during_a_restore() {
     begin
     lockctl cluster snapshot

@@ -2,8 +2,7 @@
 /*
  * The simulated operator who advances the epoch; see admin.h.
  *
- * The epoch is a counter that forms the high part of every fencing token. An
- * advance raises the epoch and ends all holds. It normally waits until the
+ * An advance raises the epoch and ends all holds. It normally waits until the
  * deadlines of the holders have passed, so that their jobs have stopped.
  */
 #include <inttypes.h>
@@ -80,11 +79,10 @@ bool sim_admin_may_skip_deadlines(const struct sim_run *run)
 }
 
 /*
- * Return whether the admin must advance the epoch. A store is "sealed" while it
- * refuses all grants until its epoch is advanced, for example after a restore.
- * A server store (a cluster) needs the admin whenever it is sealed. A local
- * store normally gets its new epoch without an operator. It needs the admin
- * only if an advance was begun and has not finished.
+ * Return whether the admin must advance the epoch. A server store (a cluster)
+ * needs the admin whenever it is sealed. A local store normally gets its new
+ * epoch without an operator. It needs the admin only if an advance was begun
+ * and has not finished.
  */
 static bool is_needed(const struct sim_run *run)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The admin is a simulated operator who advances the epoch, the counter that
- * forms the high part of every token. The admin does so at planned times, and
- * also when a server store refuses all grants until it gets a new epoch.
+ * The admin is a simulated operator who advances the epoch. The admin does so
+ * at planned times, and also when a server store refuses all grants until it
+ * gets a new epoch.
  */
 #ifndef HF_TESTS_SIM_ADMIN_H
 #define HF_TESTS_SIM_ADMIN_H

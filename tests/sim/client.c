@@ -476,9 +476,9 @@ static void watch_spin(struct sim_run *run, struct sim_client *client)
 }
 
 /*
- * Check that the job does not run past its deadline, the time by which its
- * process must have stopped it. This function is not called while the process
- * is paused, because a paused process cannot stop its job.
+ * Check that the job does not run past its deadline. This function is not
+ * called while the process is paused, because a paused process cannot stop its
+ * job.
  */
 static void check_deadline(struct sim_run *run,
                            const struct sim_process *process)

@@ -162,12 +162,12 @@ static void turn_space(struct sim_run *run)
 
 /*
  * Return whether tokens are sure to keep rising after this restore. Each token
- * begins with the store's epoch, a counter that must never be reused. After a
- * cluster is restored (HF_SIM_RESTORE_NEW_LIFE), the simulated operator sets
- * the epoch to the snapshot's epoch plus one. If the epoch was already advanced
- * after the snapshot was taken, that number has been used before. A real site
- * prevents this reuse by recording the epoch outside the cluster. This
- * simulator keeps no such record, so it skips such restores.
+ * begins with the store's epoch, which must never be reused. After a cluster is
+ * restored (HF_SIM_RESTORE_NEW_LIFE), the simulated operator sets the epoch to
+ * the snapshot's epoch plus one. If the epoch was already advanced after the
+ * snapshot was taken, that number has been used before. A real site prevents
+ * this reuse by recording the epoch outside the cluster. This simulator keeps
+ * no such record, so it skips such restores.
  */
 static bool is_safe_to_restore(const struct sim_run *run,
                                const struct restore *restore)

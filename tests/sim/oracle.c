@@ -3,8 +3,7 @@
  * Checks each committed revision against the invariants; see oracle.h.
  *
  * A "row" is the oracle's copy of one record of a lock: a hold, a shared hold
- * or a place in the queue. The store is "sealed" while it must
- * grant nothing until it gets a new epoch (the high part of every token).
+ * or a place in the queue.
  */
 #include "tests/sim/oracle.h"
 

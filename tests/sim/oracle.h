@@ -5,10 +5,6 @@
  * against the invariants in docs/internals/core-simulator.md. It reports a
  * violation with sim_violation. To be independent of the code under test, it
  * knows only the format of the records, and sends no request to the store.
- *
- * The epoch is a counter that forms the high part of every fencing token. The
- * store keeps it in the "epoch record". An operator advances the epoch, for
- * example after a restore.
  */
 #ifndef HF_TESTS_SIM_ORACLE_H
 #define HF_TESTS_SIM_ORACLE_H
@@ -69,8 +65,7 @@ void sim_oracle_write(struct sim_run *run, int key, uint64_t high_before,
 /* Return the highest epoch that any epoch record has had so far. */
 uint32_t sim_oracle_epoch_top(const struct sim_run *run);
 /*
- * Return whether, according to the commits, the store is sealed: it may grant
- * and renew nothing until its epoch is advanced.
+ * Return whether, according to the commits, the store is sealed.
  */
 bool sim_oracle_is_sealed(const struct sim_run *run);
 /* Return whether the epoch record shows an advance in progress. */

@@ -16,8 +16,7 @@
 /* A run that takes more steps than this is considered endless. */
 enum { STEPS_MAX = 200000 };
 /*
- * The initial epoch (the high part of every token) of a store of the kind
- * SIM_SERVER.
+ * The initial epoch of a store of the kind SIM_SERVER.
  */
 enum { FIRST_EPOCH = 1000 };
 

@@ -2,9 +2,8 @@
 /*
  * Conformance tests for a store's revision, its identity, and its epoch_min.
  *
- * The identity consists of a random id and of epoch_min. The epoch is a counter
- * that forms the high part of every fencing token. epoch_min is the lowest
- * epoch in which the store is sure not to repeat a revision.
+ * The identity consists of a random id and of epoch_min. epoch_min is the
+ * lowest epoch in which the store is sure not to repeat a revision.
  */
 #include <string.h>
 

@@ -3,9 +3,9 @@
  * Tests how the etcd store expires leases. The store does not leave that to
  * etcd. It keeps a record of each lease in etcd, and uses a long-lived etcd
  * lease (the backing lease) only to delete the lease's keys with one
- * revocation. A handle is one open store. The handle that last wrote a lease's
- * record is the timekeeper of that lease: it runs the lease's timer, and
- * deletes the record when the timer fires.
+ * revocation. The handle that last wrote a lease's record is the timekeeper of
+ * that lease: it runs the lease's timer, and deletes the record when the timer
+ * fires.
  *
  * The tests use three handles on the real etcd at HF_ETCD. The clock advances
  * only when a test says so, and a handle that the test does not run behaves
@@ -367,8 +367,8 @@ static void a_small_session_does_not_wait_for_all_large_ones(void **state)
 
 /*
  * The record of a withdrawn request uses a
- * fixed-term lease, which is never renewed. One client identity may have
- * 100,000 such leases. Their expiry must not delay the expiry of a session.
+ * fixed-term lease. One client identity may have 100,000 such leases. Their
+ * expiry must not delay the expiry of a session.
  */
 static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
 {
@@ -389,9 +389,9 @@ static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
 }
 
 /*
- * The sweep is the store's periodic scan of etcd. A request to show all leases
- * may start a sweep. Any client may send such requests as often as it likes, so
- * they must not restart a sweep that is in progress, or it might never finish.
+ * A request to show all leases may start a sweep. Any client may send such
+ * requests as often as it likes, so they must not restart a sweep that is in
+ * progress, or it might never finish.
  */
 static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 {
@@ -493,10 +493,9 @@ static void a_sweep_stops_counting_a_key_whose_delete_was_lost(void **state)
 
 /*
  * After a loss of data, the store grants nothing until an operator has advanced
- * its epoch (the high part of every token). The advance first waits for the
- * longest TTL that any lease may have. A write that has not been answered yet
- * may already have been committed, so the TTL of that write's lease must count
- * too.
+ * its epoch. The advance first waits for the longest TTL that any lease may
+ * have. A write that has not been answered yet may already have been committed,
+ * so the TTL of that write's lease must count too.
  */
 static void an_advance_waits_for_a_grant_without_an_answer(void **state)
 {

@@ -1,5 +1,4 @@
-# Tests epochs. The epoch is a counter that forms the high part of every token, and an
-# advance raises it. A store is sealed while it grants nothing until its epoch is advanced.
+# Tests epochs.
 
 chapter tokens_rise_after_an_advance
 c1 open -> done

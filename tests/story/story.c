@@ -41,7 +41,7 @@
  *   c1 dies [alone]           with "alone", c1's job survives
  *   c1 job started|gone -> done
  *   c1 advance [now] -> epoch N | failed WORD
- *                             raises the epoch, the high part of every token
+ *                             raises the epoch
  *   why TEXT                  the trace since the last request has this text
  *   pass TIME                 time passes; all clients get their turns
  *   fault NAME [CHANCE]       a fault of sim.h; "calm" ends all faults

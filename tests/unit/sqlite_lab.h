@@ -119,8 +119,7 @@ struct hf_store_identity lab_identity(struct lab *lab, struct hf_store *store);
 uint64_t lab_revision(struct lab *lab, struct hf_store *store);
 /*
  * Put the key "epoch" in a transaction that raises the store's epoch_min to
- * `number`. epoch_min is the lowest value that the store allows for the epoch,
- * the high part of every token.
+ * `number`. epoch_min is the lowest value that the store allows for the epoch.
  */
 enum hf_outcome lab_bring_epoch(struct lab *lab, struct hf_store *store,
                                 uint32_t number);

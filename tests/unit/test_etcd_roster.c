@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests the roster, the list of the arbiters that use an etcd store. After a
- * loss of data, each of these arbiters must report the longest TTL that it
- * remembers.
+ * Tests the roster. After a loss of data, each of the arbiters on it must
+ * report the longest TTL that it remembers.
  */
 #include "store/etcd/seal/roster.h"
 #include "tests/lib/cmocka_all.h"

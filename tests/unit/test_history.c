@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests an arbiter's trail, the SQLite file that records who held which key.
- * The test runs random sequences of appends, trims, damage and queries on a
- * real file. It compares the answers with a model, which is simply a list of
- * all holds. No answer may be wrong. The answer "not known" is allowed only if
- * the test has damaged, trimmed or withheld the relevant rows.
- * HF_HISTORY_SEEDS=N runs N seeds.
+ * Tests an arbiter's trail. The test runs random sequences of appends, trims,
+ * damage and queries on a real file. It compares the answers with a model,
+ * which is simply a list of all holds. No answer may be wrong. The answer "not
+ * known" is allowed only if the test has damaged, trimmed or withheld the
+ * relevant rows. HF_HISTORY_SEEDS=N runs N seeds.
  */
 #include "audit/history.h"
 

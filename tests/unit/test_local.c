@@ -290,7 +290,7 @@ static void reading_creates_no_files(void **state)
     /*
      * Unlike the read-only client, a client that may write initializes the
      * store with its first request. That one commit creates the record of the
-     * epoch, the high part of every token.
+     * epoch.
      */
     ask(bed, bed->transport, &list);
     assert_int_equal(hf_sim_world_commits(bed->world), 1);

@@ -142,9 +142,8 @@ static void a_zombie_that_is_reaped_may_hide_a_worker(void **state)
 }
 
 /*
- * The guardian is the process that supervises the job; here it is the test
- * itself. The worker is a child of the guardian, but is missing from both
- * lists.
+ * Here the guardian is the test itself. The worker is a child of the guardian,
+ * but is missing from both lists.
  */
 static void a_worker_that_the_lists_miss_is_found(void **state)
 {

@@ -2,8 +2,6 @@
 /*
  * Tests the lock service on an arbiter's own SQLite store: the epochs and
  * tokens that clients see, also after an older copy was restored.
- *
- * The epoch is a counter that forms the high part of every fencing token.
  */
 #include <stdio.h>
 #include <string.h>

@@ -532,8 +532,7 @@ static void a_missing_database_is_noticed(void **state)
 
 /*
  * The store cannot detect that its whole file system was rolled back. An
- * operator reports such a rollback by deleting the commit record, the hidden
- * file in which the store notes its last commit.
+ * operator reports such a rollback by deleting the commit record.
  */
 static void a_missing_commit_record_is_a_loss(void **state)
 {
@@ -649,12 +648,11 @@ static void an_operator_sees_the_pause_and_can_end_it(void **state)
 }
 
 /*
- * After a restore the store raises its epoch, the counter that forms the high
- * part of every token. The new epoch must exceed every epoch that was used
- * after the copy was taken. If all files were replaced, the store does not know
- * those epochs, and can only add a safety margin to the epoch in the copy. If
- * the commit record (the file in which the store notes its last commit) has
- * survived, the store knows the last epoch exactly.
+ * After a restore the store raises its epoch. The new epoch must exceed every
+ * epoch that was used after the copy was taken. If all files were replaced, the
+ * store does not know those epochs, and can only add a safety margin to the
+ * epoch in the copy. If the commit record has survived, the store knows the
+ * last epoch exactly.
  */
 static void the_epoch_rises_above_those_after_the_copy(void **state)
 {

@@ -5,11 +5,8 @@
  * system call in turn, and each allocation fails in turn. Every answer must
  * still be true.
  *
- * The embedded store is a SQLite database that the processes of one machine
- * share. Each lease also has a "session file", which describes the lease and
- * lists its keys. A "repair" is what a process does when it finds that the
- * store's files are damaged or disagree: it restores the keys from the session
- * files.
+ * A "repair" is what a process does when it finds that the store's files are
+ * damaged or disagree: it restores the keys from the session files.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -337,9 +334,9 @@ static bool cut_repair(struct lab *lab, unsigned int n)
 }
 
 /*
- * A dead holder's session file, the file that describes its lease, is what
- * proves to other processes that the holder is dead. So a repair must delete
- * the holder's keys first, and the session file only afterwards.
+ * A dead holder's session file is what proves to other processes that the
+ * holder is dead. So a repair must delete the holder's keys first, and the
+ * session file only afterwards.
  */
 static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
 {
@@ -439,8 +436,7 @@ static void a_late_holder_that_renews_after_half_a_repair_is_safe(void **state)
 
 /*
  * The state of a simulated outage, in which all system calls fail from the nth
- * one on. The outage ends when the handle releases the store lock, the file
- * lock that guards each transaction.
+ * one on. The outage ends when the handle releases the store lock.
  */
 static struct {
     struct lab *lab;
@@ -619,8 +615,7 @@ static void half_a_repair_is_never_taken_for_a_whole_one(void **state)
     /*
      * Make the next process start a repair, by simulating a process that is
      * dying in the middle of a commit. The dying process has already unlocked
-     * the database. But it still holds the kernel lock with which each holder
-     * announces the revision that it relies on (its "liveness lock").
+     * the database. But it still holds its liveness lock.
      */
     make_first(lab);
     dying = lab_open(lab);

@@ -4,8 +4,8 @@
  * they can learn from the lease's session file alone, and which cgroup the next
  * holder kills.
  *
- * A session file is the file that the store keeps for each lease. It records,
- * among other things, whether the lease's job has started, and its cgroup.
+ * A session file records, among other things, whether the lease's job has
+ * started, and its cgroup.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -152,10 +152,9 @@ static int lock_and_end_job(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
 }
 
 /*
- * The guardian is the process that kills a job whose lease is lost. On a busy
- * machine, it may still be killing the job when the lease expires. So the next
- * holder waits until the job is reported as gone, but takes the key anyway
- * after a limited number of attempts.
+ * On a busy machine, the guardian may still be killing the job when the lease
+ * expires. So the next holder waits until the job is reported as gone, but
+ * takes the key anyway after a limited number of attempts.
  */
 static void
 the_next_holder_waits_for_a_running_job_but_not_forever(void **state)

@@ -178,9 +178,8 @@ static void copy_at_once(struct lab *lab)
 }
 
 /*
- * Take a consistent copy of the database while holding the store lock, the file
- * lock that guards each transaction. If a killed worker has left a hot journal,
- * take no copy.
+ * Take a consistent copy of the database while holding the store lock. If a
+ * killed worker has left a hot journal, take no copy.
  */
 static void copy_between_commits(struct lab *lab)
 {
@@ -244,10 +243,10 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     if (!make_trouble)
         assert_int_equal(board->indefinite, 0);
     /*
-     * The store needs the file that describes a lease (its session file) to
-     * prove that the holder is dead. If the test has deleted that file, the
-     * holder's key stays taken for one more TTL after another client first asks
-     * for the key. So the test may have to wait twice.
+     * The store needs a lease's session file to prove that the holder is dead.
+     * If the test has deleted that file, the holder's key stays taken for one
+     * more TTL after another client first asks for the key. So the test may
+     * have to wait twice.
      */
     sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
     store = lab_open(lab);

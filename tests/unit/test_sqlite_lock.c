@@ -2,11 +2,10 @@
 /*
  * Tests the file locks of the embedded store: locks that do not work, locks
  * that are held for too long, and handles that must refuse requests because
- * they are read-only or were inherited across a fork. The "store lock" is the
- * exclusive lock that a process takes before it uses the database.
+ * they are read-only or were inherited across a fork.
  *
  * Next to its database, DB, the store has the directory DB.run. That directory
- * contains the "commit record", a small file that notes the last commit.
+ * contains the commit record.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -4,11 +4,9 @@
  * or replaced with older copies. If holds may have been lost, the store has a
  * grace period in which it grants no new locks.
  *
- * Besides the database, three kinds of file matter here. The "superblock" has
- * an upper bound on the revisions issued so far. The "commit record" notes the
- * last commit. Each lease has a "session file", which lists its keys. If
- * revisions may be issued a second time, the store keeps tokens rising by
- * raising the "epoch", which is their high part.
+ * Besides the database, three kinds of file matter here: the superblock, the
+ * commit record and the session files. If revisions may be issued a second
+ * time, the store keeps tokens rising by raising the epoch.
  */
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tests that the revisions of the embedded store always rise, whatever the
- * clock does and whichever file is lost. The superblock is the small synced
- * file that records an upper bound on the revisions issued so far.
+ * clock does and whichever file is lost.
  *
- * Where revisions might repeat, the store raises the "epoch" instead. The epoch
- * is the high part of every token, and the revision is the low part.
+ * Where revisions might repeat, the store raises the epoch instead.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -479,10 +477,9 @@ static void a_state_from_before_a_raise_raises_it_again(void **state)
 }
 
 /*
- * Older copies of the database, the superblock and the commit record (the file
- * that notes the last commit) are restored soon after a boot. The next revision
- * must still be above all earlier ones, whether or not the wall clock is
- * trusted.
+ * Older copies of the database, the superblock and the commit record are
+ * restored soon after a boot. The next revision must still be above all earlier
+ * ones, whether or not the wall clock is trusted.
  */
 static void revisions_never_stand_still(void **state)
 {

@@ -156,8 +156,8 @@ static void check_group_store(struct lab *lab)
         assert_true(does(lab, turns[i], 0, runs_a_job));
         /*
          * Let hours pass, so that each user in turn has to write the
-         * superblock, the file with the upper bound for revisions. The store
-         * raises that bound about once an hour.
+         * superblock. The store raises the upper bound for revisions about once
+         * an hour.
          */
         sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
     }

@@ -3,10 +3,6 @@
  * Tests that the access rules of a lock class are applied to every kind of
  * request that writes. A kind is exempt only if its row in request.def says so.
  * The rules that need a store are tested in tests/arbiter/identity.bats.
- *
- * A lock class is a named set of rules, such as who may use the class and which
- * keys it reserves. The "core" is the state machine in src/core that applies
- * these rules.
  */
 #include <stdio.h>
 #include <string.h>

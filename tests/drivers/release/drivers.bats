@@ -1,8 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests real PostgreSQL drivers, used as docs/fencing.md says, when another holder takes
-# over in the middle of their work. tests/peers/drivers/README.md describes the scripts. The
-# "guard" is the SQL code in the database that refuses outdated fencing tokens.
+# over in the middle of their work. tests/peers/drivers/README.md describes the scripts.
 
 load ../../fence/lib
 load ../../fence/pg

@@ -18,9 +18,9 @@ recipe_start() {
     wait_for is_denied kubectl delete --dry-run=server configmap report
 }
 
-# The admission policy does not let anybody remove the mark (the highest accepted token) of
-# an object that has the label "fenced". So first remove that label, in a write that carries
-# the highest possible token and so is accepted. Without the label, the mark can be removed.
+# The admission policy does not let anybody remove the mark of an object that has the label
+# "fenced". So first remove that label, in a write that carries the highest possible token
+# and so is accepted. Without the label, the mark can be removed.
 recipe_reset() {
     local session
     session=$(kubectl get configmap report \

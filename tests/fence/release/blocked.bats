@@ -1,8 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests that a recipe's claim does not wait forever for an older holder that is suspended
-# within a transaction, and that the documented query finds that holder. A claim is the step
-# by which a new holder records its token before it reads.
+# within a transaction, and that the documented query finds that holder.
 
 load ../lib
 load ../recipe

@@ -1,8 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests the recipe for Kubernetes in docs/fencing.md, as printed, on a real kube-apiserver.
-# The "mark" of an object is the highest token that it has accepted. A "claim" raises the
-# mark before a holder reads.
 
 load ../lib
 load ../recipe

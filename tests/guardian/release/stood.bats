@@ -4,8 +4,7 @@
 # or its guardian. For every n, two jobs must never overlap, and lockrun must either run the
 # job to its end or exit with 79 and say why. If everything was stopped and nobody took the
 # key meanwhile, the job must continue. With HF_EVERY=N only every Nth system call is tried;
-# `make long` tries all. The guardian is a process between lockrun and the job, which kills
-# the job if lockrun cannot.
+# `make long` tries all.
 load ../guardian
 
 every=${HF_EVERY:-3}

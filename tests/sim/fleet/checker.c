@@ -331,9 +331,8 @@ static void check_overlap(const struct run *run)
 }
 
 /*
- * Record that the cluster with the line's key has reached `epoch` (the high
- * part of its tokens), as shown by a job's token or by the answer to an
- * operator's request.
+ * Record that the cluster with the line's key has reached `epoch`, as shown by
+ * a job's token or by the answer to an operator's request.
  */
 static void note_epoch(struct line *line, uint32_t epoch)
 {

@@ -8,9 +8,8 @@
  *
  * A "line" is one command line that several hosts run under the same key
  * (plan.h). A host has a "healthy path" if it can reach an arbiter that can
- * reach a quorum of etcd (paths.h). The "epoch" is the high part of every
- * token. An operator's advance of the epoch ends all holds, and waits for their
- * jobs to stop unless it has the option --now.
+ * reach a quorum of etcd (paths.h). An operator's advance of the epoch ends all
+ * holds, and waits for their jobs to stop unless it has the option --now.
  *
  * The names of the checks, and when each fails:
  *   twice, skipped: see once.h.

@@ -27,8 +27,7 @@ struct host {
 struct fleet {
     struct plan plan;
     /*
-     * The directory for the trails (the arbiters' history files), which are
-     * real SQLite files.
+     * The directory for the trails, which are real SQLite files.
      */
     const char *folder;
     struct cluster clusters[CLUSTERS_MAX];
@@ -40,7 +39,7 @@ struct fleet {
 
     /*
      * The configuration that all servers share: the lock classes, and the shard
-     * map, which assigns keys to clusters.
+     * map.
      */
     struct hf_class classes[CLASS_KINDS];
     struct hf_map map;

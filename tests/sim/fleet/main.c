@@ -65,9 +65,8 @@ static _Noreturn void die(const char *what)
 /* ---- one run ------------------------------------------------------------- */
 
 /*
- * Create the directory for the trails, which are the arbiters' history files.
- * Prefer a file system in memory, because the trails are synced after each
- * change.
+ * Create the directory for the trails. Prefer a file system in memory, because
+ * the trails are synced after each change.
  */
 static void make_folder(void)
 {

@@ -3,10 +3,9 @@
  * The actions of simulated operators; see operator.h.
  *
  * A "line" (struct line in checker.h) is one job of the workload: a command
- * line that several hosts run repeatedly under the same key. The epoch is a
- * counter that forms the high part of every fencing token. Advancing it ends
- * all holds. The "shard map" assigns keys to etcd clusters, and a "move" is the
- * procedure that puts a new shard map into effect.
+ * line that several hosts run repeatedly under the same key. Advancing the
+ * epoch ends all holds. A "move" is the procedure that puts a new shard map
+ * into effect.
  */
 #include "tests/sim/fleet/operator.h"
 

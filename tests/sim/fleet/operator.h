@@ -5,8 +5,7 @@
  * in the task of that fault. An operator retries an epoch advance, a restore or
  * a move of keys until it succeeds.
  *
- * The epoch is a counter that forms the high part of every fencing token.
- * Advancing it ends all holds. The "shard map" assigns keys to etcd clusters.
+ * Advancing the epoch ends all holds.
  */
 #ifndef TESTS_SIM_FLEET_OPERATOR_H
 #define TESTS_SIM_FLEET_OPERATOR_H

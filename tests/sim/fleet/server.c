@@ -26,8 +26,8 @@
 
 /*
  * The files on a simulated disk are numbered. This is the number of the
- * arbiter's state file for the policy (the rules of the lock classes). The
- * lower numbers are its state files for the etcd clusters.
+ * arbiter's state file for the policy. The lower numbers are its state files
+ * for the etcd clusters.
  */
 enum { POLICY_FILE = CLUSTERS_MAX, REVOCATIONS_FILE };
 

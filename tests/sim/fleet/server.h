@@ -67,10 +67,10 @@ void server_stop(struct server *server);
 void server_start(struct server *server);
 
 /*
- * Delete some old rows from each trail (history file) of the server, as the
- * arbiter does when a trail has outgrown --trail-size. The simulator calls this
- * directly, because no simulation is long enough for a trail to reach even the
- * smallest allowed --trail-size.
+ * Delete some old rows from each trail of the server, as the arbiter does when
+ * a trail has outgrown --trail-size. The simulator calls this directly, because
+ * no simulation is long enough for a trail to reach even the smallest allowed
+ * --trail-size.
  */
 void server_trim_trails(const struct server *server);
 

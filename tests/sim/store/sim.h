@@ -164,7 +164,7 @@ enum hf_sim_restore {
      * Like a store that cannot tell which revisions it has issued. Revisions
      * continue from that of the snapshot, so some are issued twice. To keep
      * tokens rising, the store raises epoch_min, the lowest value that it
-     * allows for the epoch (the high part of a token).
+     * allows for the epoch.
      */
     HF_SIM_RESTORE_EPOCH,
     /*
