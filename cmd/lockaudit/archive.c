@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * lockaudit archive, import and verify: the commands that use an archive. The
- * lock history consists of rows, which are copied between two places: a *sink*
- * (usually an SQLite or ClickHouse database) and an *archive* (a set of files
- * in which later changes can be detected).
+ * lock history consists of rows, which are copied between a sink and an
+ * archive.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -74,8 +73,8 @@ static enum hf_err record_gap(struct copy *copy,
 
 /*
  * Handle the rows at the start of the batch that have the same store id
- * (`lineage`) and the same epoch (the high part of the fencing tokens): copy
- * them, or skip them if the archive already has them.
+ * (`lineage`) and the same epoch: copy them, or skip them if the archive
+ * already has them.
  */
 static enum hf_err copy_some(struct copy *copy, size_t count,
                              struct hf_error *error)

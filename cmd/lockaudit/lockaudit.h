@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What the commands of lockaudit share: their options, their output buffer, and
- * their access to the history. main.c has the table of commands. A *sink* has a
- * copy of the lock history. It is a database (SQLite or ClickHouse) or an
- * archive.
+ * their access to the history. main.c has the table of commands.
  */
 #ifndef HF_LOCKAUDIT_H
 #define HF_LOCKAUDIT_H

@@ -2,8 +2,7 @@
 /*
  * Reads the history of the key or prefix that a command's operand names. For
  * both forms of `lockaudit who` (one moment, or a period), this module also
- * finds the *spans* (audit/spans.h): the periods in which a key was held or
- * waited for, and the gaps about which the history is not certain.
+ * finds the spans (audit/spans.h).
  */
 #ifndef LOCKAUDIT_QUESTION_H
 #define LOCKAUDIT_QUESTION_H
@@ -28,9 +27,9 @@ void question_json(const struct question *question, struct hf_json *json);
 
 /*
  * Read the history of `operand` into `source`. This opens and closes the store,
- * and also the sink (a copy of the audit trail) if the user has named one.
- * `operand` is a key, the path of a command, a prefix that ends with a slash,
- * or NULL for all keys. Errors: those of hf_source_read.
+ * and also the sink if the user has named one. `operand` is a key, the path of
+ * a command, a prefix that ends with a slash, or NULL for all keys. Errors:
+ * those of hf_source_read.
  */
 enum hf_err question_read(struct lockaudit *audit, const char *operand,
                           struct hf_source *source, struct hf_error *error);

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockaudit tail: copies the lock history into a *sink*, such as an SQLite
- * file or an archive. The history comes either from the embedded (local
- * SQLite) store, or from the *trail*, which is the history that an arbiter (a
- * lock server) keeps. The command copies rows in batches, from each etcd
- * cluster in turn. It retries after errors and writes metrics. It needs no
- * signal handlers, because it is safe to kill at any moment
+ * lockaudit tail: copies the lock history into a sink, such as an SQLite file
+ * or an archive. The history comes either from the embedded store, or from an
+ * arbiter's trail. The command copies rows in batches, from each etcd cluster
+ * in turn. It retries after errors and writes metrics. It needs no signal
+ * handlers, because it is safe to kill at any moment
  * (docs/internals/audit-tail.md).
  */
 #include <fcntl.h>

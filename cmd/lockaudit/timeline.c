@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Chooses the axis and the lanes of a timeline; see timeline.h. A *span* is a
- * period in which a key was held or waited for. A *lane* is one line of the
- * picture, and shows spans that do not overlap.
+ * Chooses the axis and the lanes of a timeline; see timeline.h. A *lane* is one
+ * line of the picture, and shows spans that do not overlap.
  */
 #include "cmd/lockaudit/timeline.h"
 

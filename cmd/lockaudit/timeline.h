@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Computes the layout of a timeline, which timeline_text.h and timeline_svg.h
- * draw. A timeline shows *spans*: the periods in which a key was held or waited
- * for, and the *gaps* about which the history is not certain.
+ * draw. A timeline shows spans and gaps.
  */
 #ifndef LOCKAUDIT_TIMELINE_H
 #define LOCKAUDIT_TIMELINE_H

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes *spans* (audit/spans.h) in words. A span is a period in which a key
- * was held or waited for, or a gap about which the history is not certain. */
+/* Describes spans (audit/spans.h) in words. */
 #ifndef LOCKAUDIT_WORDS_H
 #define LOCKAUDIT_WORDS_H
 

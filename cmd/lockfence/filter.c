@@ -23,10 +23,9 @@ struct filter {
 };
 
 /*
- * Check the token against the mark (the highest accepted token), as
- * hf_fence_check does, but with other error messages. The messages of
- * hf_fence_check advise the user to pass LOCK_SESSION or --rekey, and the
- * filter uses neither.
+ * Check the token against the mark, as hf_fence_check does, but with other
+ * error messages. The messages of hf_fence_check advise the user to pass
+ * LOCK_SESSION or --rekey, and the filter uses neither.
  */
 static enum hf_err check_token(const struct hf_fence_mark *mark,
                                const struct hf_fence_holder *holder,
@@ -116,9 +115,9 @@ static enum hf_err filter_lines(struct filter *filter,
 
 /*
  * Check the lines that have been read so far, and write the accepted ones. The
- * mark is the highest accepted token, which is kept in a file. That file stays
- * locked until the lines are written, so that two filters cannot overtake each
- * other. A raised mark is stored durably before any line is written.
+ * mark is kept in a file. That file stays locked until the lines are written,
+ * so that two filters cannot overtake each other. A raised mark is stored
+ * durably before any line is written.
  */
 static enum hf_err flush_lines(struct filter *filter, bool is_end)
 {

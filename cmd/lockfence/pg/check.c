@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockfence pg check: lists guarded tables, unguarded tables and problems. The
- * *guard* is the set of triggers and functions (pg_guard.sql) that makes a
- * table refuse writes with stale fencing tokens.
+ * lockfence pg check: lists guarded tables, unguarded tables and problems.
  */
 
 #include "base/escape.h"

@@ -3,10 +3,7 @@
  * lockfence pg run: runs a command whose PostgreSQL connections carry the
  * fencing token.
  *
- * The *guard* is the set of triggers and functions (pg_guard.sql) that makes a
- * table refuse writes with stale fencing tokens. Each guarded table accepts the
- * tokens of one lock key. A holder *claims* the key by recording its token in
- * the database, which then refuses all older holders.
+ * Each guarded table accepts the tokens of one lock key.
  */
 #include <inttypes.h>
 #include <stdio.h>

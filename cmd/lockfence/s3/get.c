@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * lockfence s3 get: checks the reader's token, claims the object, and reads it.
- * To *claim* an object is to record the reader's token, so that older holders
- * can no longer overwrite the object. The *mark* of an object is the highest
- * token that has written it.
  */
 #include <errno.h>
 #include <fcntl.h>

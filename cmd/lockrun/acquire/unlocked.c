@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs a job without a lock while no arbiter (lock server) can grant or refuse
- * the lock; see unlocked.h. */
+/* Runs a job without a lock while no arbiter can grant or refuse the lock; see
+ * unlocked.h. */
 #include "cmd/lockrun/acquire/unlocked.h"
 
 #include "client/remote_rules.h"

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Handles lock classes (named sets of rules) that have the setting
- * `quorum_loss: open`. Their jobs run without a lock while no arbiter (lock
- * server) can grant or refuse the lock, as during an outage. Jobs with
- * --restart never do so. An explicit refusal is always obeyed, for example if
- * the key is taken, permission is denied, or the cluster has stopped granting
- * locks after a loss of data.
+ * Handles lock classes that have the setting `quorum_loss: open`. Their jobs
+ * run without a lock while no arbiter can grant or refuse the lock, as during
+ * an outage. Jobs with --restart never do so. An explicit refusal is always
+ * obeyed, for example if the key is taken, permission is denied, or the cluster
+ * has stopped granting locks after a loss of data.
  */
 #ifndef LOCKRUN_UNLOCKED_H
 #define LOCKRUN_UNLOCKED_H

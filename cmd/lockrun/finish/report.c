@@ -137,9 +137,8 @@ void report_output(struct run *run, int status)
 }
 
 /*
- * Waits until the collector (the process that has stored the job's output for
- * --output-on-failure) is done, or a signal arrives. Returns whether a failed
- * job has printed anything.
+ * Waits until the collector is done, or a signal arrives. Returns whether a
+ * failed job has printed anything.
  */
 static bool finish_output(struct run *run)
 {

@@ -164,9 +164,8 @@ enum { TURN_TTL_MS = 10000 };
 /*
  * Returns the TTL for the lease of a turn (the key that the first job in the
  * queue for a slot holds), or 0 to use the job's TTL. If the holder of the turn
- * dies, the whole queue is blocked, and an arbiter (a lock server) notices the
- * death only when the lease expires. So with an arbiter a turn gets a short
- * TTL.
+ * dies, the whole queue is blocked, and an arbiter notices the death only when
+ * the lease expires. So with an arbiter a turn gets a short TTL.
  */
 static int64_t ttl_of_turn(const struct fsm *fsm)
 {

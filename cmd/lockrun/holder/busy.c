@@ -74,11 +74,11 @@ static bool is_on_this_host(const struct hf_hold_info *info)
  * Appends the holder's host. A host that has a certificate from `lockctl host
  * enroll` is shown with the name in that certificate.
  *
- * A holder that connects through the Unix socket of the arbiter (the lock
- * server) runs on the arbiter's machine. Its host name is only what it reports
- * itself, so it could pose as another host. To show where it really runs, we
- * put "the arbiter's machine" before that name, unless the holder runs on our
- * own host (`is_local`).
+ * A holder that connects through the Unix socket of the arbiter runs on the
+ * arbiter's machine. Its host name is only what it reports itself, so it could
+ * pose as another host. To show where it really runs, we put "the arbiter's
+ * machine" before that name, unless the holder runs on our own host
+ * (`is_local`).
  */
 static void add_host(const struct hf_holder *who, bool is_local,
                      struct hf_buf *to)

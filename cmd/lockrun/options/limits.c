@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Checks the options against the limits of the class; see limits.h. A *class*
- * is a named set of rules for locks, such as the longest TTL and wait.
+ * Checks the options against the limits of the class; see limits.h.
  */
 #include "cmd/lockrun/options/limits.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Checks the options against the limits of the lock's class (its named set of
- * rules) before the key is requested, so that the messages can name the
- * offending option. The lock service itself (src/core) checks the limits again,
- * because it also serves other clients.
+ * Checks the options against the limits of the lock's class before the key is
+ * requested, so that the messages can name the offending option. The lock
+ * service itself (src/core) checks the limits again, because it also serves
+ * other clients.
  */
 #ifndef LOCKRUN_LIMITS_H
 #define LOCKRUN_LIMITS_H
@@ -27,16 +27,16 @@ static inline struct hf_span limits_ttl(const struct lockrun_options *options,
 enum hf_err limits_check(const struct lockrun_options *options,
                          const struct hf_class *rules, bool is_one_host,
                          struct hf_error *error);
-/* Returns the number of slots (jobs that may run at the same time), from
- * --slots or else from the class; 0 if the run uses no slots. */
+/* Returns the number of slots, from --slots or else from the class; 0 if the
+ * run uses no slots. */
 static inline unsigned limits_slots(const struct lockrun_options *options,
                                     const struct hf_class *rules)
 {
     int64_t count =
         options->slots.is_given ? options->slots.number : rules->slots;
 
-    /* A newer version of the server may allow more slots (jobs that run at the
-     * same time) than this lockrun can handle. */
+    /* A newer version of the server may allow more slots than this lockrun can
+     * handle. */
     return (uint64_t)count > HF_SLOTS_MAX ? HF_SLOTS_MAX : (unsigned)count;
 }
 

@@ -1,11 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Supervises the processes of the job; see job.h.
- *
- * The *job* is the command and all its descendants. *Leftovers* are processes
- * of the job that are still running after the command has exited. The
- * *guardian* is a helper process between lockrun and the command: it reports
- * the command's state changes, and ends the job if lockrun cannot.
  */
 #include "cmd/lockrun/process/job.h"
 
@@ -474,9 +469,9 @@ static void check_for_daemons(struct job *job, struct hf_time now)
 }
 
 /*
- * Reports the leftovers (the processes that have outlived the command) and,
- * with --leftover=kill, ends them. This is called LEFTOVERS_AFTER after the
- * command's exit, when processes that were about to exit have done so.
+ * Reports the leftovers and, with --leftover=kill, ends them. This is called
+ * LEFTOVERS_AFTER after the command's exit, when processes that were about to
+ * exit have done so.
  */
 static void handle_leftovers(struct job *job, struct hf_time now)
 {

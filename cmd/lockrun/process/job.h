@@ -6,8 +6,7 @@
  * knows nothing of leases; its caller, supervise.c, does.
  *
  * *Leftovers* are processes of the job that are still running after the command
- * has exited. The *guardian* (job/guardian.h) is the process that ends the job
- * if lockrun cannot.
+ * has exited.
  */
 #ifndef LOCKRUN_JOB_H
 #define LOCKRUN_JOB_H

@@ -91,8 +91,7 @@ static int explain_exec_error(const struct spawn *spawn, int errnum,
 }
 
 /* Whether the kernel refuses pidfd_open(2); if so, sets a message in `error`.
- * The guardian, the helper process that ends the job if lockrun dies, needs a
- * pidfd to notice lockrun's exit. */
+ * The guardian needs a pidfd to notice lockrun's exit. */
 static bool lacks_pidfd(struct hf_error *error)
 {
     int fd = hf_pidfd_open(getpid());

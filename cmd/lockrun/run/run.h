@@ -47,8 +47,7 @@ struct run {
      * know. */
     char reason[HF_ERROR_TEXT_MAX];
     struct oom_counter oom_counter; /* for --json */
-    /* We have reported that the job was ended by the guardian, the helper
-     * process that steps in if lockrun is stalled. */
+    /* We have reported that the job was ended by the guardian. */
     bool has_reported_guardian;
     /* We have recorded in the store that processes of the job have outlived the
      * command. */

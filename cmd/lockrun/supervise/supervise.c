@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The third step of a run: starts the job, and supervises the job and its
- * lease until both have ended. The *guardian* (job/guardian.h) is the process
- * that ends the job if lockrun cannot. With a local store, lockrun and the
- * guardian record the job's *phase*, such as whether it has started, in the
- * *session file*. The next holder of the key reads that file to learn whether
- * the job may still be running.
+ * lease until both have ended. With a local store, lockrun and the guardian
+ * record the job's *phase*, such as whether it has started, in the session
+ * file. The next holder of the key reads that file to learn whether the job may
+ * still be running.
  */
 #include "cmd/lockrun/supervise/supervise.h"
 
@@ -71,9 +70,8 @@ static const char *make_cgroup(struct run *run)
 
 /*
  * Returns the descriptor of the session file, or -1 unless the store is local.
- * With an arbiter (a lock server) the file exists too, but it does not track
- * the job; it only has the state of the lease, which the job reads through
- * LOCK_STATE.
+ * With an arbiter the file exists too, but it does not track the job; it only
+ * has the state of the lease, which the job reads through LOCK_STATE.
  */
 static int store_fd(const struct run *run)
 {
