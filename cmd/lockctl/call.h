@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The access of lockctl's commands to the store: opening it, and sending
- * requests. The store is either a local SQLite file or an arbiter (a lock
- * server).
+ * requests. The store is either a local SQLite file or an arbiter.
  */
 #ifndef LOCKCTL_CALL_H
 #define LOCKCTL_CALL_H

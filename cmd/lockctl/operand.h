@@ -5,10 +5,10 @@
  * crontab, means the key that `lockrun` without --key gives to the command at
  * that path.
  *
- * If the store is an arbiter (a lock server), a command's key depends on the
- * user and the host. So the functions below query the arbiter to compute such a
- * key, and may return the errors of lockctl_call. Call these functions while
- * the store is closed, because they may open and close the store themselves.
+ * If the store is an arbiter, a command's key depends on the user and the host.
+ * So the functions below query the arbiter to compute such a key, and may
+ * return the errors of lockctl_call. Call these functions while the store is
+ * closed, because they may open and close the store themselves.
  */
 #ifndef LOCKCTL_OPERAND_H
 #define LOCKCTL_OPERAND_H

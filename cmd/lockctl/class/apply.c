@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl policy apply` asks one arbiter (a lock server) to read its
- * configuration and its class files, which define named sets of rules for
- * locks. That arbiter stores them as the *policy*, which all arbiters then use.
- * The command prints what has changed.
+ * `lockctl policy apply` asks one arbiter to read its configuration and its
+ * class files. That arbiter stores them as the policy, which all arbiters then
+ * use. The command prints what has changed.
  */
 #include <inttypes.h>
 #include <string.h>

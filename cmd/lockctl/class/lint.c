@@ -2,7 +2,6 @@
 /*
  * `lockctl class lint [CLASS|FILE]...` checks class files before they are used.
  * Errors go to standard output, one per line, in the format that compilers use.
- * A *class* is a named set of rules for locks, such as their TTL.
  */
 #include <limits.h>
 #include <stdio.h>

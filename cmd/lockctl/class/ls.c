@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl class ls` lists the available classes. A *class* is a named set of
- * rules for locks, such as their TTL.
+ * `lockctl class ls` lists the available classes.
  */
 #include <string.h>
 
@@ -31,8 +30,8 @@ struct listing {
     struct table table;
     struct hf_json json;
     struct class_files files;
-    /* The classes that the arbiter (the lock server) has sent. If there is no
-     * arbiter, this is empty and `files` is used. */
+    /* The classes that the arbiter has sent. If there is no arbiter, this is
+     * empty and `files` is used. */
     struct hf_request *policy;
     int status;
 };

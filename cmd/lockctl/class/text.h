@@ -3,10 +3,6 @@
  * What lockctl's class commands share: finding the classes, in an arbiter's
  * policy or in a directory of class files, and printing the rules and the cost
  * of a class as text and as JSON.
- *
- * A *class* is a named set of rules for locks, such as their TTL. The *policy*
- * is the set of classes and other settings that all arbiters (lock servers)
- * share.
  */
 #ifndef LOCKCTL_CLASS_TEXT_H
 #define LOCKCTL_CLASS_TEXT_H

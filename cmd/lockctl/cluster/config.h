@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads the configuration of one etcd cluster, which says where its members,
- * its snapshots and its witnesses are. (A witness is a folder or bucket that
- * records which epochs, the high parts of fencing tokens, the cluster has
- * used.) The configuration is an entry of clusters.yaml, which
- * lockctl-cluster(8) describes. This module also contacts the configured
- * cluster, through etcdctl and through the arbiter.
+ * its snapshots and its witnesses are. The configuration is an entry of
+ * clusters.yaml, which lockctl-cluster(8) describes. This module also contacts
+ * the configured cluster, through etcdctl and through the arbiter.
  */
 #ifndef LOCKCTL_CLUSTER_CONFIG_H
 #define LOCKCTL_CLUSTER_CONFIG_H

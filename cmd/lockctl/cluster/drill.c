@@ -3,10 +3,6 @@
  * `lockctl cluster drill` rehearses a restore: it restores a snapshot into a
  * temporary cluster on this machine, and checks the result. It only reads the
  * real snapshots and witnesses, and never contacts the real cluster.
- *
- * A *witness* is a folder or bucket that records which *epochs* a cluster has
- * used. The epoch is the high part of every fencing token, and each restore
- * starts a higher one.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -134,8 +134,8 @@ static enum hf_err start_member(struct drill_cluster *cluster,
     return spawn(cluster, false, argv, error);
 }
 
-/* Starts the arbiter (the lock server) without any saved knowledge about etcd,
- * as if all arbiters had been lost together with etcd. */
+/* Starts the arbiter without any saved knowledge about etcd, as if all arbiters
+ * had been lost together with etcd. */
 static enum hf_err start_arbiter(struct drill_cluster *cluster,
                                  struct hf_error *error)
 {

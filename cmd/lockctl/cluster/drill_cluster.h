@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The temporary cluster of a drill (a rehearsal of a restore): etcd members and
- * an arbiter (a lock server), which run as children of lockctl. A snapshot
- * contains secrets, so these etcd members accept only a certificate that is
- * generated for the drill. The certificate's common name is root, so that it
- * also works if the snapshot has etcd's authentication enabled.
+ * an arbiter, which run as children of lockctl. A snapshot contains secrets, so
+ * these etcd members accept only a certificate that is generated for the drill.
+ * The certificate's common name is root, so that it also works if the snapshot
+ * has etcd's authentication enabled.
  */
 #ifndef LOCKCTL_CLUSTER_DRILL_CLUSTER_H
 #define LOCKCTL_CLUSTER_DRILL_CLUSTER_H
@@ -42,9 +42,8 @@ struct drill_cluster {
 
 /*
  * Prepares a cluster with the same members as `real`: their ports, their data
- * folders and a certificate. Starts nothing. The cluster's only witness (its
- * record of used epochs, see witness.h) is a folder in `scratch`. Errors:
- * UNAVAILABLE.
+ * folders and a certificate. Starts nothing. The cluster's only witness (see
+ * witness.h) is a folder in `scratch`. Errors: UNAVAILABLE.
  */
 enum hf_err drill_cluster_init(struct drill_cluster *cluster,
                                const struct cluster_config *real,

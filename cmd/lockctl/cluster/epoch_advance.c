@@ -6,11 +6,8 @@
  * cluster init NAME` uses the same code to advance an empty cluster to its
  * first epoch.
  *
- * The *epoch* is the high part of every fencing token. A *sealed* cluster
- * grants and renews no locks. A cluster is sealed during an advance, and when
- * an arbiter (a lock server) detects that etcd has lost data. A *witness* is a
- * folder or bucket outside etcd that records the epochs that were used, so that
- * none is used twice.
+ * A cluster is sealed during an advance, and when an arbiter detects that etcd
+ * has lost data.
  */
 #include "cmd/lockctl/cluster/epoch_advance.h"
 

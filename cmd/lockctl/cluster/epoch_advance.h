@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Advances (raises) the epoch, which is the high part of every fencing token.
- * An advance ends all holds. A store is *sealed*, and grants nothing, during an
+ * Advances the epoch. An advance ends all holds. A store is sealed during an
  * advance and after a suspected loss of data (docs/internals/etcd-seal.md).
  */
 #ifndef LOCKCTL_CLUSTER_EPOCH_ADVANCE_H
@@ -22,10 +21,9 @@ void epoch_describe_operator(char to[HF_HOST_SIZE]);
  * does so while we wait for the leases, this function does not advance it
  * again. Puts the resulting epoch into *info.
  *
- * `lost_epoch` is the highest epoch that the witnesses (records of the used
- * epochs, kept outside etcd) knew while the cluster was down, or 0 if that is
- * not known. Errors: those of an advance; NOT_HELD if somebody else has started
- * an epoch that may have been used before.
+ * `lost_epoch` is the highest epoch that the witnesses knew while the cluster
+ * was down, or 0 if that is not known. Errors: those of an advance; NOT_HELD if
+ * somebody else has started an epoch that may have been used before.
  */
 enum hf_err epoch_reopen(struct lockctl *ctl,
                          const struct cluster_config *config,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Describes the epoch of a store. The epoch is the high part of every fencing
- * token.
+ * Describes the epoch of a store.
  */
 #ifndef LOCKCTL_CLUSTER_EPOCH_SHOW_H
 #define LOCKCTL_CLUSTER_EPOCH_SHOW_H

@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl cluster move` makes all etcd clusters adopt the arbiter's shard map,
- * which assigns keys to clusters. The command keeps no state of its own. In
- * each round it reads all clusters, and then takes one step in one cluster, on
- * condition that this cluster has not changed since it was read. So the command
- * can be killed at any moment and run again.
+ * `lockctl cluster move` makes all etcd clusters adopt the arbiter's shard map.
+ * The command keeps no state of its own. In each round it reads all clusters,
+ * and then takes one step in one cluster, on condition that this cluster has
+ * not changed since it was read. So the command can be killed at any moment and
+ * run again.
  *
  * Each cluster goes through three steps (docs/internals/shards.md). *Begin*
  * records the new map in the cluster. From then on, new requests for the keys
  * that move away are refused. *Drain* waits until those keys are free, and
  * then carries the records of their jobs to their new clusters. *Finish*
- * makes the new map the current one. If a cluster gains keys, it must *advance*
- * (raise) its *epoch*, the high part of its fencing tokens, so that the tokens
- * of those keys keep rising. An advance ends all holds. So in such a cluster,
- * Begin and Drain apply to all keys.
+ * makes the new map the current one. If a cluster gains keys, it must advance
+ * its epoch, so that the tokens of those keys keep rising. An advance ends all
+ * holds. So in such a cluster, Begin and Drain apply to all keys.
  */
 #include "cmd/lockctl/cluster/move.h"
 
@@ -382,11 +381,10 @@ static uint32_t epoch_of_others(const struct move *move,
 }
 
 /*
- * Does nothing unless the cluster has witnesses, which are records of the used
- * epochs that are kept outside etcd. Otherwise chooses an unused epoch greater
- * than *above, and reserves it at the witnesses. Then sets *above to that epoch
- * minus 1. The caller asks for the next epoch after *above, and so gets the
- * reserved one.
+ * Does nothing unless the cluster has witnesses. Otherwise chooses an unused
+ * epoch greater than *above, and reserves it at the witnesses. Then sets *above
+ * to that epoch minus 1. The caller asks for the next epoch after *above, and
+ * so gets the reserved one.
  */
 static enum hf_err reserve_epoch(struct move *move,
                                  const struct cluster *cluster, uint32_t *above)
@@ -437,11 +435,11 @@ static enum hf_err take_step(struct move *move, bool *is_done)
     struct cluster *cluster;
 
     /*
-     * A cluster is sealed (it grants no locks) from the start of an epoch
-     * advance until the advance is complete. If we find a sealed cluster, this
-     * move began an advance there and was interrupted, so complete that advance
-     * first. A cluster that was sealed for any other reason never gets here,
-     * because check_epoch has failed for it.
+     * A cluster is sealed from the start of an epoch advance until the advance
+     * is complete. If we find a sealed cluster, this move began an advance
+     * there and was interrupted, so complete that advance first. A cluster that
+     * was sealed for any other reason never gets here, because check_epoch has
+     * failed for it.
      */
     for (cluster = move->clusters; cluster < end; cluster++)
         if (cluster->epoch.sealed)

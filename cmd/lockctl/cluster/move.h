@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The part of `lockctl cluster move` that other commands use: reading the shard
- * map, which assigns keys to etcd clusters (docs/internals/shards.md). */
+ * map (docs/internals/shards.md). */
 #ifndef LOCKCTL_MOVE_H
 #define LOCKCTL_MOVE_H
 

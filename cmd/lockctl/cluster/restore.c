@@ -3,9 +3,7 @@
  * `lockctl cluster restore` rebuilds an etcd cluster from a snapshot. The
  * actual work is done by etcdutl, which member_restore.sh runs on each member.
  *
- * The *epoch* is the high part of every fencing token. The restored cluster
- * must start an epoch that was never used. The *witnesses* are folders or
- * buckets outside etcd that record the used epochs.
+ * The restored cluster must start an epoch that was never used.
  */
 #include "cmd/lockctl/cluster/restore.h"
 

@@ -17,9 +17,9 @@ struct restore {
     /* Random hex digits, from which etcd derives the new cluster id. */
     char id[17];
     uint64_t revision; /* the revision at which the new cluster starts */
-    /* The highest epoch (the high part of a fencing token) that the lost
-     * cluster has used according to its witnesses (witness.h), or 0. The
-     * restored cluster must start a higher epoch. */
+    /* The highest epoch that the lost cluster has used according to its
+     * witnesses (witness.h), or 0. The restored cluster must start a higher
+     * epoch. */
     uint32_t lost_epoch;
 };
 

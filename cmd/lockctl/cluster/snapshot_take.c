@@ -27,10 +27,8 @@ static const struct hf_field status_fields[] = {
  * not become the newest snapshot. Then fills in the description of the new
  * snapshot.
  *
- * One sign is that the cluster is sealed, that is, has stopped granting locks.
- * The other is that a witness knows a higher epoch than the cluster does. The
- * epoch is the high part of every fencing token, and witnesses are records of
- * the used epochs that are kept outside etcd.
+ * One sign is that the cluster is sealed. The other is that a witness knows a
+ * higher epoch than the cluster does.
  */
 static enum hf_err check_and_describe(struct lockctl *ctl,
                                       const struct cluster_config *config,

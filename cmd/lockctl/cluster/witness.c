@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads and reserves epochs at the witnesses of a cluster; see witness.h. A
- * witness is a folder or bucket whose numbered files record the epochs (the
- * high parts of fencing tokens) that the cluster has used.
+ * Reads and reserves epochs at the witnesses of a cluster; see witness.h.
  */
 #include "cmd/lockctl/cluster/witness.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A *witness* is a folder or S3 bucket, outside of etcd and the lock servers,
- * that remembers which epochs a cluster has used. The epoch is the high part of
- * every fencing token. Witnesses prevent a restored cluster from reusing an
- * epoch, which could repeat the fencing tokens of that epoch.
+ * A *witness* is a folder or S3 bucket, outside of etcd and the arbiters, that
+ * remembers which epochs a cluster has used. Witnesses prevent a restored
+ * cluster from reusing an epoch, which could repeat the fencing tokens of that
+ * epoch.
  *
  * Each witness has the files CLUSTER/epochs/1, 2, 3 and so on, which contain
  * rising epochs. To *reserve* an epoch is to create the next file, which only

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Lets root read the stores of other users safely; see other_users.h. A child
- * process switches to the user's uid, reads that user's store, and sends *runs*
- * (records of past and present holds and waits) to root through a pipe.
+ * process switches to the user's uid, reads that user's store, and sends runs
+ * to root through a pipe.
  */
 #include "cmd/lockctl/locks/other_users.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl quota` shows the quota of each namespace (a group of keys with a
- * common prefix), and how much of the quota is in use.
+ * `lockctl quota` shows the quota of each namespace, and how much of the quota
+ * is in use.
  */
 #include <inttypes.h>
 #include <stdlib.h>

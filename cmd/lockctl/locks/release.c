@@ -188,9 +188,9 @@ static int report_outcome(struct releasing *releasing, enum outcome outcome)
     return 0;
 }
 
-/* Whether the session (the lease) of this hold has no other record, such as a
- * hold or a waiter. The release must then delete the session's own record too,
- * because nobody else will. */
+/* Whether the session of this hold has no other record, such as a hold or a
+ * waiter. The release must then delete the session's own record too, because
+ * nobody else will. */
 static bool is_last_of_session(const struct releasing *releasing)
 {
     const struct hf_request *list = &releasing->list;

@@ -538,8 +538,8 @@ static enum hf_err read_related(struct shown *shown, struct hf_error *error)
         return HF_ERR_OK;
     if (!hf_supports(shown->ctl->transport, HF_FEATURE_TRAIL))
         return error->code;
-    /* The arbiter's trail, its file of past runs, may be unavailable. That must
-     * not keep us from showing the present state. */
+    /* The arbiter's trail may be unavailable. That must not keep us from
+     * showing the present state. */
     lockctl_note("the last run is not known: %s", error->text);
     return HF_ERR_OK;
 }
@@ -593,8 +593,7 @@ static void explain_key(struct shown *shown)
 
 /*
  * Asks whether the etcd cluster that serves the key is sealed, as it is after a
- * loss of data. A sealed cluster grants and renews nothing. That state is part
- * of the answer to EPOCH_SHOW.
+ * loss of data. That state is part of the answer to EPOCH_SHOW.
  */
 static enum hf_err fetch_epoch(struct shown *shown, struct hf_error *error)
 {

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl history [KEY|PREFIX]` shows who held a key in the past, and how each
- * run ended. A *run* is one hold of a key, or a wait that did not lead to a
- * hold.
+ * run ended.
  */
 #include <inttypes.h>
 #include <string.h>

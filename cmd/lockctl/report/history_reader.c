@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads and describes the past and present runs of keys; see history_reader.h.
- * A *run* is a hold, or a wait that did not lead to one. The *trail* is the
- * file in which an arbiter (a lock server) records past runs.
  */
 #include "cmd/lockctl/report/history_reader.h"
 

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the past and present *runs* of keys. A run is a hold, or a wait that
- * did not lead to one. The data comes from the same reader as the answers of
- * lockaudit (audit/source.h): from a local store's list of changes, or from an
- * arbiter's *trail*, its file of who held what. A *gap* is a period that the
- * trail does not cover.
+ * Reads the past and present runs of keys. The data comes from the same reader
+ * as the answers of lockaudit (audit/source.h): from a local store's list of
+ * changes, or from an arbiter's trail.
  */
 #ifndef LOCKCTL_REPORT_HISTORY_READER_H
 #define LOCKCTL_REPORT_HISTORY_READER_H

@@ -12,10 +12,10 @@
 #include "cmd/lockctl/main.h"
 
 /*
- * Adds one key's count of refusals to `to`. Several arbiters (lock servers) may
- * each report a count for the same key. So if an entry of `to` at index `first`
- * or later has this key, the count is added to that entry. Otherwise a new
- * entry is appended. The entries before `first` belong to other users' stores.
+ * Adds one key's count of refusals to `to`. Several arbiters may each report a
+ * count for the same key. So if an entry of `to` at index `first` or later has
+ * this key, the count is added to that entry. Otherwise a new entry is
+ * appended. The entries before `first` belong to other users' stores.
  */
 static void add_count(struct history *to, size_t first,
                       const struct hf_hold_info *info)

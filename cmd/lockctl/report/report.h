@@ -63,10 +63,9 @@ struct report {
     size_t rows_most;
 
     /*
-     * The lock classes that need a fence (a check of tokens by the resource),
-     * but have only a waiver. A waiver states that somebody accepts the risk of
-     * running without a fence until a certain date. The list is sorted by that
-     * date.
+     * The lock classes that need a fence, but have only a waiver. A waiver
+     * states that somebody accepts the risk of running without a fence until a
+     * certain date. The list is sorted by that date.
      */
     struct hf_class *risks;
     size_t risk_count;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Finds the lock classes that should have a fence, but have a waiver instead. A
- * fence is a check of fencing tokens by the resource. A *waiver* states that
- * somebody accepts the risk of running without a fence until a certain date.
+ * *waiver* states that somebody accepts the risk of running without a fence
+ * until a certain date.
  */
 #include "cmd/lockctl/report/risk.h"
 

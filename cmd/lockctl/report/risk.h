@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The risk report, which lists the classes that need a fence but have only a
- * waiver. A fence is a check of fencing tokens by the resource. A *waiver*
- * states that somebody accepts the risk of running without a fence until a
- * certain date.
+ * waiver. A *waiver* states that somebody accepts the risk of running without a
+ * fence until a certain date.
  */
 #ifndef LOCKCTL_REPORT_RISK_H
 #define LOCKCTL_REPORT_RISK_H

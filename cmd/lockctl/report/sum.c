@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Computes the figures of a report from past *runs*, which are holds of keys
- * and waits for them. The runs are sorted by namespace and key, so that the
- * runs of each namespace and of each key are adjacent.
+ * Computes the figures of a report from past runs. The runs are sorted by
+ * namespace and key, so that the runs of each namespace and of each key are
+ * adjacent.
  */
 #include "cmd/lockctl/report/sum.h"
 
