@@ -32,9 +32,9 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
 }
 
 @test "the previous version stores a class, and the result of a job" {
-    # The current version no longer has the field "queue".
+    # The current version has another name for the field "hold_max".
     on s1 'mkdir -p /etc/holdfast/classes.d
-        printf "%s\n" "ttl: {max: 7m}" "queue: durable" >/etc/holdfast/classes.d/brief.yaml
+        printf "%s\n" "ttl: {max: 7m}" "hold_max: 5s" >/etc/holdfast/classes.d/brief.yaml
         lockctl policy apply'
     exits 3 '' web1 'lockrun --key=jobs/broken -- sh -c "exit 3"'
 }
@@ -79,13 +79,14 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
     on web1 'sort --check --numeric-sort --unique short.tokens'
 }
 
-@test "the stored class still applies, and a new apply names the field to remove" {
+@test "the stored class still applies, and a new apply names the field to rename" {
     for name in s1 s2 s3; do
         on $name 'lockrun --class=brief --key=jobs/brief --ttl=7m -- true'
         exits 64 7m $name 'lockrun --class=brief --key=jobs/brief --ttl=8m -- true'
     done
-    exits 78 '"queue" is not a field of a class: remove the line' s1 'lockctl policy apply'
-    on s1 'sed -i /^queue:/d /etc/holdfast/classes.d/brief.yaml; lockctl policy apply'
+    exits 124 '' web1 'lockrun --class=brief --key=jobs/brief -- sleep 100'
+    exits 78 max_run s1 'lockctl policy apply'
+    on s1 'sed -i s/^hold_max/max_run/ /etc/holdfast/classes.d/brief.yaml; lockctl policy apply'
 }
 
 @test "a snapshot of the previous version passes the drill" {
