@@ -52,7 +52,7 @@ load restore
     [[ -f $D/state/snapshot.stamp && ! -e $D/victim && ! -e $D/state/backup.stamp ]]
 }
 
-@test "one survivor of three serves alone, once the others are down" {
+@test "one survivor of three serves alone, and the others give no snapshot if they return" {
     begin 3
     lockctl cluster snapshot
     job
@@ -65,6 +65,14 @@ load restore
     etcd_urls=$(option 0 listen-client-urls) serve
     exits 0 'list only the restored ones' restore m0
     job
+
+    # A returned server asks its own member for the data, but its arbiter serves the survivor's.
+    cp "$D/backup/main/snapshots/newest.json" "$D/newest"
+    all start
+    etcd_urls=$(option 1 listen-client-urls) within 60 ctl get any
+    sed -i "/ m0:/,/ m1:/{/m1:/!d}" "$HOLDFAST_CLUSTERS"
+    exits 69 'a restore has replaced' lockctl cluster snapshot
+    cmp "$D/backup/main/snapshots/newest.json" "$D/newest"
 }
 
 @test "the dry run of a restore says how long the restore will wait" {

@@ -70,6 +70,19 @@ static enum hf_err check_and_describe(struct lockctl *ctl,
 }
 
 /*
+ * Whether `record`, the beginning of a member's store record, has the epoch
+ * `epoch` and no seal. The store's id does not show that the member has the
+ * data that the arbiter serves, because a restore keeps that id.
+ */
+static bool serves_epoch(const char *record, uint32_t epoch)
+{
+    char member[32];
+
+    snprintf(member, sizeof(member), "\"epoch_min\":%" PRIu32 ",", epoch);
+    return strstr(record, member) && !strstr(record, "\"failed\":");
+}
+
+/*
  * Saves a snapshot from one member to `path`. A member that is cut off from the
  * quorum would send stale data. So we first send the member a linearizable
  * read, which fails without a quorum.
@@ -91,6 +104,12 @@ static enum hf_err save_from(const struct cluster_config *config,
                             "it does not have the arbiter's store; check "
                             "client and prefix in %s",
                             config->yaml.file);
+    if (!serves_epoch(child.text, snapshot->epoch))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "it does not serve the arbiter's epoch %" PRIu32
+                            "; if a restore has replaced its cluster, stop "
+                            "this member, or add its server again",
+                            snapshot->epoch);
     if (cluster_config_etcdctl(
             config, member, &child,
             CHILD_ARGV("--command-timeout=10m", "snapshot", "save", path),
