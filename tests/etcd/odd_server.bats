@@ -89,8 +89,10 @@ job_ends_well() {
     lacks a.log sealing
 }
 
-@test "lost servers that return after a restore onto the survivor are no second cluster" {
-    local member survivor
+# Stops the arbiter b and two of three members, restores onto the third, whose URL is $survivor,
+# and starts a job there through the arbiter a.
+restore_onto_survivor() {
+    local member
     etcd_cluster c 3 --unsafe-no-fsync
     survivor=${etcd_urls%%,*}
     link_url_of=([a]=$survivor [b]=${etcd_urls#*,},$survivor)
@@ -110,7 +112,10 @@ job_ends_well() {
     enroll web1 a
     holds web1 --key=t/n/service --ttl=10m
     job=$!
+}
 
+@test "lost servers that return after a restore onto the survivor are no second cluster" {
+    restore_onto_survivor
     for member in 1 2; do etcd_member c $member; done
     serve b
     within 60 exits 75 'held by' at b lockrun --key=t/n/service -- true
@@ -125,6 +130,19 @@ job_ends_well() {
     etcd_member c 0
     within 60 at b lockrun --key=t/n/after -- true
     lacks b.log sealing
+}
+
+@test "lost servers that have sealed their old cluster follow the restored store too" {
+    restore_onto_survivor
+    for member in 1 2; do etcd_member c $member; done
+    # To b, the old members seem to have lost their last changes.
+    sed -i 's/"revision":"/&99/' "$(grep -l epoch_min b.state/*)"
+    serve b --store="etcd:${etcd_urls#*,}"
+    within 60 exits 0 'seen a later revision' at b lockctl epoch show
+    stop b
+    serve b
+    within 60 exits 75 'held by' at b lockrun --key=t/n/service -- true
+    job_ends_well
 }
 
 @test "L42: an apply on a server that lacks a class in use is refused" {

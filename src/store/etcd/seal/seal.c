@@ -276,7 +276,8 @@ bool hf_etcd_is_successor(const struct hf_etcd *etcd, uint64_t cluster,
         return false;
     is_successor = record.cluster == cluster && !record.seal.failed[0] &&
                    is_same_store(etcd, &record) &&
-                   record.identity.epoch_min > memory->identity.epoch_min;
+                   record.identity.epoch_min > memory->open_epoch &&
+                   record.identity.epoch_min >= memory->identity.epoch_min;
     clear_record(&record);
     return is_successor;
 }
