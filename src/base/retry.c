@@ -2,8 +2,6 @@
 /* Retries and hedges a request across several addresses; see base/retry.h. */
 #include "base/retry.h"
 
-#include <sys/param.h>
-
 enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
 
 /* Return a number from 0 to `limit` - 1, and advance *random. */
@@ -60,22 +58,6 @@ static int64_t count_silent(const struct hf_retry *retry)
     return count;
 }
 
-/* Return how many open attempts have reached a machine, or begin `now`. The
- * others are no sign of load: their name may have several IP addresses, of
- * which one is dead. */
-static int64_t count_connected(const struct hf_retry *retry, struct hf_time now)
-{
-    int64_t count = 0;
-
-    for (size_t i = 0; i < HF_RETRY_SLOTS; i++) {
-        const struct hf_attempt *attempt = &retry->attempts[i];
-
-        count += attempt->is_open &&
-                 (attempt->is_connected || attempt->sent_at.ns == now.ns);
-    }
-    return count;
-}
-
 /*
  * Return a free slot, or else the slot of the oldest attempt. An open attempt
  * in slot 0 is never replaced, because the first attempt may be merely slow and
@@ -96,17 +78,15 @@ static size_t pick_slot(const struct hf_retry *retry)
     return oldest;
 }
 
-/* Return the plan's delay for each silent address or connection, less up to a
- * quarter. */
-static struct hf_span hedge_delay(const struct hf_retry *retry,
-                                  struct hf_time now)
+/* Return the plan's delay for each silent address, less up to a quarter. */
+static struct hf_span hedge_delay(const struct hf_retry *retry)
 {
     struct hf_span delay = retry->plan.hedge_after;
 
     if (retry->plan.is_urgent || delay.ns == HF_SPAN_FOREVER.ns)
         return delay;
     delay.ns -= delay.ns / 1000 * random_below(250, &retry->endpoints->random);
-    delay.ns *= MAX(count_silent(retry), count_connected(retry, now));
+    delay.ns *= count_silent(retry);
     return delay;
 }
 
@@ -117,7 +97,7 @@ static struct hf_span hedge_delay(const struct hf_retry *retry,
 static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
 {
     const struct hf_retry_plan *plan = &retry->plan;
-    struct hf_span delay = hedge_delay(retry, now);
+    struct hf_span delay = hedge_delay(retry);
     struct hf_span share = {plan->timeout.ns / HF_RETRY_SLOTS};
     struct hf_span half = {plan->timeout.ns / 2};
     struct hf_span usual = {2 * retry->endpoints->latency.ns};
@@ -156,9 +136,8 @@ struct hf_time hf_retry_wake_at(const struct hf_retry *retry)
     return hf_time_min(retry->send_at, retry->give_up_at);
 }
 
-void hf_retry_progressed(struct hf_retry *retry, size_t slot, struct hf_time at)
+void hf_retry_progressed(struct hf_retry *retry, struct hf_time at)
 {
-    retry->attempts[slot].is_connected = true;
     if (retry->plan.is_urgent || at.ns <= retry->silent_since.ns)
         return;
     retry->send_at =

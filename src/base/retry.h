@@ -12,7 +12,6 @@
  *   dead one.
  * - The more addresses are silent, the likelier it is that the service is busy.
  *   So the delay before a hedge grows with their number, and has jitter.
- *   Several silent connections to one address count like several addresses.
  * - That delay begins again when an attempt makes progress. So a client does
  * not take its own slowness, or the sum of several short waits, for silence.
  */
@@ -70,7 +69,6 @@ struct hf_retry {
     struct hf_retry_plan plan;
     struct hf_attempt {
         bool is_open;
-        bool is_connected; /* see hf_retry_progressed */
         size_t address;
         struct hf_time sent_at;
     } attempts[HF_RETRY_SLOTS];
@@ -107,12 +105,10 @@ enum hf_retry_action hf_retry_next(struct hf_retry *retry, struct hf_time now,
 struct hf_time hf_retry_wake_at(const struct hf_retry *retry);
 
 /*
- * Report that the open attempt in `slot` has a connection, and last made
- * progress at the time `at`. Unless the plan is urgent, that postpones the next
- * hedge. A repeated report has no effect.
+ * Report that an open attempt made progress at the time `at`. Unless the plan
+ * is urgent, that postpones the next hedge. A repeated report has no effect.
  */
-void hf_retry_progressed(struct hf_retry *retry, size_t slot,
-                         struct hf_time at);
+void hf_retry_progressed(struct hf_retry *retry, struct hf_time at);
 
 /*
  * Report that the attempt in `slot` has failed. `retry_after` is the pause that

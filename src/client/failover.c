@@ -234,11 +234,10 @@ bool hf_failover_step(struct hf_failover *failover, struct hf_time now)
         for (slot = 0; slot < HF_RETRY_SLOTS; slot++) {
             const struct hf_http_call *call = &failover->calls[slot];
 
-            if (call->conn && call->progressed_at.ns)
-                hf_retry_progressed(&failover->retry, slot,
-                                    call->progressed_at);
-            if (!call->conn && failover->retry.attempts[slot].is_open &&
-                handle_finished_call(failover, slot, now))
+            if (call->conn)
+                hf_retry_progressed(&failover->retry, call->progressed_at);
+            else if (failover->retry.attempts[slot].is_open &&
+                     handle_finished_call(failover, slot, now))
                 return true;
         }
         switch (hf_retry_next(&failover->retry, now, &slot)) {

@@ -449,7 +449,8 @@ static void L31_busy_arbiters_get_few_attempts(void **state)
         assert_int_equal(world.requests[i], 1);
 }
 
-static void L31_a_single_busy_arbiter_gets_few_connections(void **state)
+/* A name or proxy may stand for several arbiters, of which one hangs. */
+static void a_name_with_silent_connections_is_tried_often(void **state)
 {
     (void)state;
     begin(1, 180000);
@@ -463,7 +464,7 @@ static void L31_a_single_busy_arbiter_gets_few_connections(void **state)
                 call->progressed_at = now();
         }
     }
-    assert_in_range(world.requests[0], 3, 4);
+    assert_in_range(world.requests[0], 6, 8);
 }
 
 static void a_name_that_accepts_no_connection_is_tried_often(void **state)
@@ -640,7 +641,7 @@ int main(void)
         cmocka_unit_test(every_request_gets_past_a_dead_address),
         cmocka_unit_test(a_silent_arbiter_delays_a_start_by_3_to_4_seconds),
         cmocka_unit_test(L31_busy_arbiters_get_few_attempts),
-        cmocka_unit_test(L31_a_single_busy_arbiter_gets_few_connections),
+        cmocka_unit_test(a_name_with_silent_connections_is_tried_often),
         cmocka_unit_test(a_name_that_accepts_no_connection_is_tried_often),
         cmocka_unit_test(progress_restarts_the_delay_before_a_hedge),
         cmocka_unit_test(progress_does_not_delay_the_hedge_of_a_release),
