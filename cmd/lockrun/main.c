@@ -17,6 +17,7 @@
 #include "cmd/lockrun/messages/say.h"
 #include "cmd/lockrun/options/as_shell.h"
 #include "cmd/lockrun/options/options.h"
+#include "cmd/lockrun/process/hooks.h"
 #include "cmd/lockrun/shell.h"
 
 /*
@@ -101,10 +102,44 @@ static void read_defaults(struct hf_sys *sys, const struct say *say_,
     options_add_defaults(options, config);
 }
 
+/*
+ * Runs the failure hook of the configuration file for a command line that was
+ * refused. On a host without mail, nobody would otherwise learn that a typo has
+ * stopped a whole crontab. The command line's own hook is not used, because the
+ * error may have garbled it.
+ */
+static void report_refusal(struct hf_sys *sys, const struct say *say_,
+                           const struct hf_error *error)
+{
+    struct lockrun_options options = {.class_name = ""};
+    struct signals signals = {.fd = -1};
+    struct hooks hooks = {.options = &options,
+                          .sys = sys,
+                          .say = say_,
+                          .signals = &signals,
+                          .key = ""};
+    struct environment_event event = {
+        .reason = error->text,
+        .status = hf_err_status(error->code),
+        .cause = hf_err_name(error->code),
+        .output = "",
+        .program = "lockrun",
+    };
+    struct hf_config config;
+
+    for (int kind = 0; kind < HOOK_COUNT; kind++)
+        hooks.running[kind].fd = -1;
+    read_defaults(sys, say_, &options, &config);
+    signals_begin(&signals);
+    hooks_failure(&hooks, &event);
+    (void)hooks_finish(&hooks, 0);
+    hf_config_clear(&config);
+}
+
 int main(int argc, char **argv)
 {
     unsigned int closed = fill_standard_descriptors();
-    struct lockrun_options options;
+    struct lockrun_options options = {.is_dry_run = false};
     struct say say_ = {.verbose = false};
     struct hf_error error = {.text = ""};
     struct hf_opts opts;
@@ -123,8 +158,13 @@ int main(int argc, char **argv)
     }
     if (as_shell_prepare(argc, argv, &error) ||
         options_read(argc, argv, &options, &opts, &error)) {
-        status = hf_err_status(error.code);
-    } else if (opts.action != HF_OPTS_RUN) {
+        status = finish(&say_, &out, &error, hf_err_status(error.code));
+        if (!isatty(STDERR_FILENO) && !options.is_dry_run &&
+            !options.explained.is_given)
+            report_refusal(&sys, &say_, &error);
+        return status;
+    }
+    if (opts.action != HF_OPTS_RUN) {
         (void)hf_opts_answer(&lockrun_tool, &opts, &out);
     } else if (options.explained.is_given) {
         (void)explain((int)options.explained.number, &out);

@@ -80,6 +80,17 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
     within 30 test -e wrote
 }
 
+@test "a mistyped option runs the hook of holdfast.yaml, once" {
+    echo 'on_failure: echo "$LOCK_CAUSE $LOCK_REASON" >>posted; lockrun --typo' >holdfast.yaml
+    lockrun --dry-run --max-runn=2h -- true || [ $? = 64 ]
+    [ ! -e posted ]
+    lockrun --max-runn=2h -- true || [ $? = 64 ]
+    env SHELL=lockrun LOCKRUN_OPTIONS=--max-run=2hours lockrun -c true || [ $? = 64 ]
+    env SHELL=lockrun lockrun -c true || [ $? = 78 ]
+    [[ $(<posted) == 'usage --max-runn'*'usage LOCKRUN_OPTIONS'*'config SHELL is lockrun'* ]]
+    [ "$(wc -l <posted)" = 3 ]
+}
+
 @test "holdfast.yaml sets these options for all jobs, and options override it" {
     printf 'on_failure: echo hook; lockrun false; true\noutput_on_failure: true\n' >holdfast.yaml
     [ "$(lockrun false 2>&1 | grep -v 'printed nothing')" = hook ]

@@ -11,6 +11,8 @@
 #include "base/hash_table.h"
 #include "base/words.h"
 #include "cli/shell_line.h"
+#include "cli/shell_words.h"
+#include "cmd/lockctl/cluster/child.h"
 
 struct search {
     cron_mistake_fn *report;
@@ -18,6 +20,7 @@ struct search {
     unsigned count;
     /* Where each job was first seen (allocated), by the hash of its name. */
     struct hf_table jobs;
+    uint64_t checked_options; /* the hash of the last LOCKRUN_OPTIONS */
 };
 
 /* Moves `scan` to the line's first call of lockrun. Returns false if it has
@@ -141,6 +144,40 @@ static void check_equal_lines(struct search *search,
         free(first);
 }
 
+/* Lets lockrun parse these options. They may be another user's, so it must not
+ * act on them. With --explain it opens no store and starts no program. */
+static enum hf_err parse_options(const char *options, struct hf_error *error)
+{
+    const char *argv[SHELL_WORDS_MAX + 3] = {"lockrun", "--explain=0"};
+    struct child child = {.is_ours = true};
+    struct shell_words words = {.count = 0};
+    enum hf_err err =
+        shell_words_split(&words, options, strlen(options), error);
+
+    for (size_t i = 0; !err && i < words.count; i++)
+        argv[2 + i] = words.words[i];
+    if (!err && child_run(&child, argv, error) &&
+        child.status == hf_err_status(HF_ERR_USAGE))
+        err = HF_ERR_USAGE;
+    shell_words_clear(&words);
+    return err;
+}
+
+/* Reports invalid LOCKRUN_OPTIONS at the first of the lines that have them. */
+static void check_options(struct search *search,
+                          const struct crontab_line *line)
+{
+    uint64_t hash = hf_fnv(HF_FNV_START, line->options, strlen(line->options));
+    struct hf_error error;
+
+    hash = hf_fnv(hash, line->where, strcspn(line->where, ":"));
+    if (hash != search->checked_options && parse_options(line->options, &error))
+        search->report(
+            search->context, line->where, error.text,
+            "correct LOCKRUN_OPTIONS; no line below it runs until then");
+    search->checked_options = hash;
+}
+
 /* An inner lockrun with --key is how different jobs exclude each other. */
 static bool is_inner_lock(const char *options)
 {
@@ -195,8 +232,7 @@ static void check_line(void *context, const struct crontab_line *line)
          "without a lock",
          "set SHELL to the full path of lockrun, and name any other shell in "
          "LOCKRUN_SHELL; or move the line above those variables"},
-        {(is_whole && whole.has_retired_option) ||
-             (calls && read_lock(scan.rest).has_retired_option),
+        {calls && read_lock(scan.rest).has_retired_option,
          "--cluster-cron and --hold-min no longer exist, so the line does not "
          "run",
          "use --once-per"},
@@ -208,8 +244,10 @@ static void check_line(void *context, const struct crontab_line *line)
             search->report(search->context, line->where, mistakes[i].found,
                            mistakes[i].remedy);
     }
-    if (is_whole)
+    if (is_whole) {
+        check_options(search, line);
         check_equal_lines(search, line);
+    }
 }
 
 unsigned cron_find_mistakes(cron_mistake_fn *report, void *context)

@@ -135,7 +135,7 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
     };
     if (hf_opts_parse(&lockrun_tool, argc, argv, options, opts, error))
         return error->code;
-    if (opts->action != HF_OPTS_RUN || options->explained.is_given)
+    if (opts->action != HF_OPTS_RUN)
         return HF_ERR_OK;
     options->joins = options->nested.index == 1;
     options->leftover = (enum leftover)options->leftover_word.index;
@@ -160,6 +160,9 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
     if (options->key &&
         hf_key_complete(options->key, options->whole_key, error))
         return error->code;
+    /* lockctl doctor uses --explain to have the other options checked. */
+    if (options->explained.is_given)
+        return HF_ERR_OK;
     return read_command(options, opts, error);
 }
 
