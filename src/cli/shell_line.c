@@ -18,8 +18,9 @@
     ". source cd test command exit export set umask for case esac fi done"
 /* The programs that run their arguments as a command. */
 #define WRAPPERS                                                               \
-    "chronic command env ionice nice nohup runuser sudo time timeout"
+    "chronic command cronic env ionice nice nohup runuser sudo time timeout"
 #define SHELLS "ash bash dash ksh sh zsh"
+#define INTERPRETERS SHELLS " node perl php python python3 ruby"
 
 enum { NESTING_MAX = 32 };
 
@@ -167,12 +168,46 @@ bool shell_command_runs(char *const *argv, const char *programs)
     return false;
 }
 
+/* Whether the word is a number, or a time such as 5m. */
+static bool is_amount(const struct shell_scan *scan)
+{
+    size_t digits = strspn(scan->text, DIGITS);
+
+    return digits && digits + strspn(scan->text + digits, "smhd") == scan->size;
+}
+
+/*
+ * If `scan` is at a wrapper or an interpreter, return the word that names what
+ * it runs. Return NULL if that is uncertain: a word after an option may be the
+ * option's value, and so a password.
+ */
+static const char *find_wrapped(struct shell_scan scan)
+{
+    bool is_wrapper = shell_scan_is(&scan, WRAPPERS);
+    bool follows_option = false;
+
+    if (!is_wrapper && !shell_scan_is(&scan, INTERPRETERS))
+        return NULL;
+    while (shell_scan_next(&scan) && scan.kind == SHELL_WORD) {
+        bool is_option = *scan.text == '-';
+
+        if (!is_option && !is_amount(&scan) &&
+            !memchr(scan.text, '=', scan.size))
+            return follows_option ? NULL : scan.text;
+        if (!is_wrapper)
+            return NULL;
+        follows_option = is_option;
+    }
+    return NULL;
+}
+
 void shell_line_programs(const char *line, char *to, size_t size)
 {
     struct shell_scan scan = {.rest = line};
     size_t used = 0;
     /* Inside `case` and `[[`, a word after | may be a pattern or a value. */
     unsigned depth = 0;
+    const char *wrapped = NULL;
 
     *to = '\0';
     while (shell_scan_next(&scan)) {
@@ -183,10 +218,11 @@ void shell_line_programs(const char *line, char *to, size_t size)
             depth++;
         else if (depth && shell_scan_is(&scan, "esac ]]"))
             depth--;
-        if (depth || scan.kind != SHELL_PROGRAM ||
+        if (depth || (scan.kind != SHELL_PROGRAM && scan.text != wrapped) ||
             shell_scan_is(&scan, PREPARATIONS) || !length ||
             strspn(name.text, NAME_BYTES ".+-") < length)
             continue;
+        wrapped = find_wrapped(scan);
         if (used + strlen(", ") + length >= size)
             return;
         used += (size_t)snprintf(to + used, size - used, "%s%s",

@@ -50,7 +50,8 @@ bool shell_command_runs(char *const *argv, const char *programs);
  * Write the names of the line's programs to `to`, as in "pg_dump, gzip", as far
  * as they fit into `size` bytes. Arguments, assignments and computed names are
  * left out, since they may contain passwords. So are commands that only prepare
- * the work, such as cd. The result may be "".
+ * the work, such as cd. What a wrapper or an interpreter runs counts as a
+ * program, as in "nice, php, cron.php". The result may be "".
  */
 void shell_line_programs(const char *line, char *to, size_t size);
 

@@ -57,6 +57,14 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
     done
 }
 
+@test "views name what a wrapper or an interpreter runs, but not the value of an option" {
+    echo : >report.sh
+    line --class=batch 'env A=secret nice -n 19 timeout 1h sh ./report.sh secret'
+    line --class=batch 'env -u secret true secret; nice -5 true secret; sh -c : secret'
+    within 30 exits 0 'env, nice, timeout, sh, report.sh' lockctl jobs --json
+    [[ $output == *'env, nice, sh"'* && $output != *secret* ]]
+}
+
 @test "L10: a skipped job warns if the shell has opened a pipe or emptied a file for it" {
     local job='lockrun --once-per=day --skip -- seq 9'
     $job
@@ -115,4 +123,24 @@ END
     [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '1 2 3 4 5 10 12 13 16 20 22 26 29' ]
     grep 'app:16: its command equals that of /etc/cron.d/app:15' found
     [[ $(cat found) != *secret* ]]
+}
+
+@test "doctor names invalid LOCKRUN_OPTIONS once, and acts on none" {
+    unshare --map-root-user --mount true 2>/dev/null || skip 'no namespaces here'
+    doctor_on_crontab >found <<END
+SHELL=/usr/bin/lockrun
+LOCKRUN_OPTIONS=--class=batch --on-failure='touch $D/ran' --max-runn=2h
+0 3 * * * root one
+0 3 * * * root two
+LOCKRUN_OPTIONS=--class=batch --once-per=fortnight
+0 3 * * * root three
+LOCKRUN_OPTIONS=--class=batch --hold-min=1h
+0 3 * * * root four
+LOCKRUN_OPTIONS=--class=batch --store=$D/ran -c 'touch $D/ran'
+0 3 * * * root five
+END
+    cat found
+    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '3 6 8' ]
+    grep 'app:3: .*did you mean --max-run' found
+    [ ! -e ran ]
 }
