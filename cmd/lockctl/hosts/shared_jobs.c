@@ -41,10 +41,16 @@ void shared_jobs_find(struct lockctl *ctl, struct hf_buf *to)
                               .from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000};
     const char *last_key = "";
     struct hf_error ignored;
+    enum hf_err err;
 
     crontabs_visit(add_line, to);
-    if (hf_store_is_remote(&ctl->sys, ctl->options.store) ||
-        lockctl_open(ctl, true, &ignored))
+    if (hf_store_is_remote(&ctl->sys, ctl->options.store))
+        return;
+    /* A new host has no local store, and that is not worth a note. */
+    ctl->is_quiet = true;
+    err = lockctl_open(ctl, true, &ignored);
+    ctl->is_quiet = false;
+    if (err)
         return;
     (void)history_read_all(ctl, &history, &ignored);
     history_sort_by_job(&history.runs);
