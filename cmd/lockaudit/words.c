@@ -27,8 +27,8 @@ struct phrase words_of_holder(const struct hf_audit_span *span)
     if (span->kind == HF_SPAN_HOLD && !span->token)
         return words_of("somebody whose grant is not in the history");
     return words_of("%s's %s (pid %" PRIu32 " on %s)",
-                    hf_user_name(who->uid).text, who->program, who->pid,
-                    hf_holder_where(who));
+                    hf_user_name_on(who->uid, who->host).text, who->program,
+                    who->pid, hf_holder_where(who));
 }
 
 static const char *describe_end(enum hf_why end)

@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/utsname.h>
 
 /* Room for the strings of one user. A larger entry counts as missing. */
 enum { ENTRY_SIZE = 16384 };
@@ -22,4 +24,15 @@ struct hf_user_name hf_user_name(uint32_t uid)
     else
         snprintf(name.text, sizeof(name.text), "%" PRIu32, uid);
     return name;
+}
+
+struct hf_user_name hf_user_name_on(uint32_t uid, const char *host)
+{
+    struct hf_user_name number;
+    struct utsname here;
+
+    if (!uid || !*host || uname(&here) || strcmp(host, here.nodename) == 0)
+        return hf_user_name(uid);
+    snprintf(number.text, sizeof(number.text), "%" PRIu32, uid);
+    return number;
 }

@@ -19,5 +19,11 @@ struct hf_user_name {
  * use NSS, and reads only /etc/passwd.
  */
 struct hf_user_name hf_user_name(uint32_t uid);
+/*
+ * The same for a user of the machine with the host name `host`. A uid of
+ * another machine may be another user there, so it stays a number, unless it is
+ * root's. The host "" means this machine.
+ */
+struct hf_user_name hf_user_name_on(uint32_t uid, const char *host);
 
 #endif

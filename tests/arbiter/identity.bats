@@ -70,6 +70,17 @@ forged() {
     HOLDFAST_STORE=unix:$socket lockctl show t/n/k | grep -E '^holder +s2, .*, on another host$'
 }
 
+@test "a user of another host is not called by the name that its uid has here" {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    arbiter_start
+    chmod 755 "$D"
+    as daemon curl -fsS --unix-socket "$socket" http://localhost/v1/locks/t/n/k -d '{"host":"s2"}'
+    for view in ls 'show t/n/k' history; do
+        HOLDFAST_STORE=unix:$socket within 30 exits 0 s2 lockctl $view
+        [[ $output != *daemon* ]]
+    done
+}
+
 @test "the message about another host's job has names, and no hash or pid namespace" {
     unshare --pid --fork true 2>/dev/null || skip 'no pid namespaces here'
     hosts_start web1 web2

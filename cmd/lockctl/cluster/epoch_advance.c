@@ -202,7 +202,7 @@ static enum hf_err confirm(const struct advancing *advancing,
 void epoch_describe_operator(char to[HF_HOST_SIZE])
 {
     char host[HF_HOST_SIZE] = "";
-    struct phrase user = user_print(geteuid());
+    struct phrase user = user_print(geteuid(), "");
 
     if (gethostname(host, sizeof(host)))
         host[0] = '\0';

@@ -65,9 +65,9 @@ struct hf_utc_text time_print(int64_t wall_ms)
     return wall_ms ? hf_date_print(wall_ms) : (struct hf_utc_text){""};
 }
 
-struct phrase user_print(uint32_t uid)
+struct phrase user_print(uint32_t uid, const char *host)
 {
-    struct hf_user_name name = hf_user_name(uid);
+    struct hf_user_name name = hf_user_name_on(uid, host);
     struct phrase number = phrase_of("%" PRIu32, uid);
 
     if (strcmp(name.text, number.text) == 0)
@@ -193,6 +193,6 @@ void holder_add_cells(struct table *table, const struct hf_holder *who)
     } else {
         table_add(table, hf_holder_where(who));
         table_addf(table, "%" PRIu32, who->pid);
-        table_add(table, hf_user_name(who->uid).text);
+        table_add(table, hf_user_name_on(who->uid, who->host).text);
     }
 }

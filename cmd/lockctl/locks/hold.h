@@ -46,8 +46,8 @@ void line_add(struct hf_buf *to, const char *name, const char *format, ...)
 struct phrase age_print(int64_t ms);
 
 /* Formats a user as "1000 (alice)", or as "1000" if the system does not know
- * the user. */
-struct phrase user_print(uint32_t uid);
+ * the user. `host` is as for hf_user_name_on. */
+struct phrase user_print(uint32_t uid, const char *host);
 
 /*
  * Describes a lease, as in "1m, renewed 19s ago, expires in 41s", "1m, renewed

@@ -289,7 +289,7 @@ static void read_store_of_user(struct lockctl *ctl, uid_t uid,
     hf_escape_cut(text, sizeof(text), why, strlen(why));
     if (!ctl->is_quiet)
         lockctl_note("the store of user %s is left out: %s",
-                     user_print(uid).text, text);
+                     user_print(uid, "").text, text);
 }
 
 /*

@@ -153,7 +153,7 @@ static void add_holder(const struct shown *shown,
     line_add(to, "holder", "%s, pid %" PRIu32 ", user %s, %s",
              hf_holder_where(who), who->pid,
              hf_holder_is_workload(who) ? phrase_of("%" PRIu32, who->uid).text
-                                        : user_print(who->uid).text,
+                                        : user_print(who->uid, who->host).text,
              relation_to_caller(info));
     if (hf_holder_where(who) != who->host)
         line_add(to, "host", "%s", who->host);

@@ -55,10 +55,11 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         table_add(&table, hf_mode_names[who->mode]);
         table_add(&table, hf_holder_where(who));
         table_addf(&table, "%" PRIu32, who->pid);
-        /* Look up the user's name only when the uid changes, because each
-         * lookup may ask a directory service. */
-        if (i == 0 || who->uid != history->runs.list[i - 1].info.who.uid)
-            user = hf_user_name(who->uid);
+        /* Look up the user's name only when the uid or the host changes,
+         * because each lookup may ask a directory service. */
+        if (i == 0 || who->uid != run[-1].info.who.uid ||
+            strcmp(who->host, run[-1].info.who.host) != 0)
+            user = hf_user_name_on(who->uid, who->host);
         table_add(&table, user.text);
         table_add(&table, who->program);
         /* The precision ".0" leaves the cell empty if the token is 0. */

@@ -511,7 +511,7 @@ struct phrase history_describe(const struct history_run *run)
     return phrase_of(
         "%s, started by %s on %s at %s%s",
         who->program[0] ? who->program : "a program",
-        hf_user_name(who->uid).text,
+        hf_user_name_on(who->uid, who->host).text,
         *hf_holder_where(who) ? hf_holder_where(who) : "an unknown host",
         time_print(who->since_wall_ms).text,
         who->pid ? phrase_of(" (pid %" PRIu32 ")", who->pid).text : "");

@@ -266,7 +266,7 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
                          ? hf_holder_where(who)
                          : "");
     table_add(table, who->since_wall_ms || job->owner
-                         ? hf_user_name(who->uid).text
+                         ? hf_user_name_on(who->uid, who->host).text
                          : "");
     /* The key of a shell line names only the shell. */
     table_add(table, strstr(key, "/bin/sh/line-") ? who->program : "");
