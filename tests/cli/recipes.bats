@@ -181,6 +181,26 @@ server.handle_request()' >chat 3>&- &
     mails 1 '*  | no "space" left' <<<'lockctl jobs --check'
 }
 
+@test "guide: an outage is posted once an hour, and other failures each time" {
+    program bin/curl
+    program bin/jq
+    recipe docs/cron.md 'jq -n' | sed "s,/dev/shm,$D," >post-failure
+    stay_in_period 3600 30
+    for cause in unavailable sealed unavailable command command; do
+        is_silent <<<"LOCK_CAUSE=$cause sh post-failure"
+    done
+    [ "$(grep -c curl ran)" = 3 ]
+}
+
+@test "guide: the hourly checks are silent until the arbiter is gone" {
+    two_persons
+    lockrun --key=t/n/k -- true
+    recipe docs/cron.md 'lockctl doctor' | is_silent
+    kill "$arbiter_pid"
+    within 30 gone "$arbiter_pid"
+    recipe docs/cron.md 'lockctl doctor' | tail -n 1 | mails 1 '*failure*'
+}
+
 @test "guide: two people can force a lock of each built-in class, and a refusal says how to set that up" {
     two_persons
     echo 'persons: {alice: [unix:daemon]}' >>etc/holdfast/arbiter.yaml
