@@ -88,8 +88,9 @@ static const struct hf_opt pausetest_rows[] = {
                 "cannot run during the test.")
     OPT(store, TEXT, .names = "store", .argument = "STORE", .least = 1,
         .offer = HF_OFFER_FILE,
-        .help = "The lock store to use (default: HOLDFAST_STORE, then this "
-                "user's own store). Use the store of your real jobs: another "
+        .help = "The lock store to use (default: HOLDFAST_STORE, then "
+                "holdfast.yaml, then this user's own store). "
+                "Use the store of your real jobs: another "
                 "store may issue higher tokens, and the resource would then "
                 "refuse those jobs.")
     HF_OPT_END,
