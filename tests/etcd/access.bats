@@ -72,7 +72,7 @@ b_says() {
     within 30 grep -q cert:other b/policy.json
     b_says ' 200' v1/locks "${host[@]}"
 
-    apply "proxies: [cert:$name]"
+    apply "{readers: [], proxies: [cert:$name]}"
     within 30 b_says 'the proxy has forwarded no' v1/locks "${host[@]}"
     exits 78 'write "proxies: []"' apply '{}'
 }

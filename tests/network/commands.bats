@@ -25,7 +25,7 @@ lockctl show|t/n/job|0|t/n/job
 lockctl is-holder|t/n/job|0|
 lockctl ls --waiting||0|
 lockctl jobs||0|t/n/job
-lockctl history|t/n/job|0|live
+lockctl history|t/n/job|0|running
 lockctl report risk||0|
 lockctl report contention||0|
 lockctl report per-record||0|
