@@ -49,7 +49,9 @@ def main():
     if os.fork() == 0:
         work(command)
         os._exit(0)
-    time.sleep(300)
+    # If a signal arrives just before a sleep begins, Python runs its handler only afterwards.
+    for _ in range(3000):
+        time.sleep(0.1)
 
 
 main()
