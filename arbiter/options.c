@@ -37,7 +37,7 @@ const struct hf_tool arbiter_tool = {
     .summary = "Serve locks to many machines, or set up servers and hosts.",
     .intro = "Without a command, the arbiter runs as the lock server. enroll "
              "makes the credentials of a client host. bootstrap prepares a "
-             " cluster of three or five servers, "
+             "cluster of three or five servers, "
              "and join sets up one of those servers. add prints the join file "
              "for one more server, and remove takes a server out.",
     .manual = "arbiter(8)",
