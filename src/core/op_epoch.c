@@ -133,9 +133,10 @@ static bool choose_next_epoch(struct hf_op *op)
         info->checks = *checks;
     if (op->kind == &hf_op_epoch_show)
         return true;
-    if (in->above >= HF_EPOCH_MAX) {
-        hf_op_fail(op, HF_ERR_USAGE, "there is no epoch above %u",
-                   (unsigned)in->above);
+    if (info->next > HF_EPOCH_MAX) {
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "there is no epoch above %u; nothing was changed",
+                   (unsigned)HF_EPOCH_MAX);
         return false;
     }
     if (checks && checks->failed[0] && !checks->last_seen_here &&
@@ -315,12 +316,6 @@ static void advance(struct hf_op *op)
     record->sealed = false;
     record->epoch = next_epoch(op);
     memcpy(record->store_id, op->u.epoch.identity.id, sizeof(record->store_id));
-    if (record->epoch > HF_EPOCH_MAX) {
-        hf_op_fail(op, HF_ERR_SEALED,
-                   "the store has used up its epochs: %u is the last",
-                   (unsigned)HF_EPOCH_MAX);
-        return;
-    }
     if (!encode(op))
         return;
     put_epoch(op, ADVANCE);

@@ -48,6 +48,15 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     [ "$(cat "$D/after")" -gt "$(cat "$D/before")" ]
 }
 
+@test "an advance beyond the last epoch is refused before it seals the store" {
+    lockrun --key t/n/k -- true
+    lockctl epoch advance --above=32766 --reason x --yes
+    run lockctl epoch advance --reason x --yes
+    lockrun --key t/n/k -- true
+    [ "$status" = 64 ]
+    [[ $output == *'there is no epoch above 32767'* ]]
+}
+
 @test "advance needs a reason, and --yes if there is no terminal to ask" {
     lockrun --key t/n/k -- true
     run lockctl epoch advance --yes
