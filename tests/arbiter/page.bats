@@ -77,6 +77,15 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     shows '>1 failed</h1>'
 }
 
+@test "L24: the page names a dead server" {
+    echo 'arbiters: [127.0.0.1:1, localhost:2]' >"$D/arbiter.yaml"
+    http_start --config="$D/arbiter.yaml" --address=127.0.0.1:1
+    within 60 eval 'ask GET /health | grep "the arbiter does not answer"'
+    browse
+    shows '>The service needs attention</h1>'
+    shows 'localhost</b> the arbiter does not answer'
+}
+
 @test "a colleague reads the page through examples/nginx.conf, and only with a password" {
     PATH=$PATH:/usr/sbin
     command -v nginx >/dev/null || skip 'no nginx'

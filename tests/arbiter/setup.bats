@@ -50,10 +50,13 @@ keys() { sed -n '/^authority:/,$p' "$1"; }
     head -n -2 a.join >cut.join
     ends 78 'not a whole file' arbiter join --dry-run cut.join
     mkdir bin
-    printf '#!/bin/sh\necho etcd Version: 3.5.16\n' >bin/etcd
-    chmod +x bin/etcd
-    PATH=$D/bin:$PATH ends 78 'etcd 3.5.16 can grant a lock twice; install the package' \
-        arbiter join --dry-run a.join
+    # The last unsafe release of each series.
+    for version in 3.3.27 3.4.41 3.5.27 3.6.8 3.7.0; do
+        printf '#!/bin/sh\necho etcd Version: %s\n' $version >bin/etcd
+        chmod +x bin/etcd
+        PATH=$D/bin:$PATH ends 78 "etcd $version can grant a lock twice; install the package" \
+            arbiter join --dry-run a.join
+    done
 }
 
 @test "join refuses the file of another server" {

@@ -47,6 +47,12 @@ begin_with() {
     [ "$(wc -l <"$D/faults")" -gt "${HF_ETCD_GRANTS:-100}" ]
 }
 
+@test "each grant is made once although etcd answers 'exhausted' to calls that it has executed" {
+    begin_with exhausted
+    HF_ETCD_GRANTS=20 pester jobs
+    [ "$(wc -l <"$D/faults")" -gt 5 ]
+}
+
 @test "GOAWAY every second costs no job its lock" {
     begin_with goaway
     lockrun --key=t/n/k --ttl=9s --grace=1s -- sleep 10
