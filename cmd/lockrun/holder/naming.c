@@ -9,17 +9,11 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "base/buf.h"
-#include "base/hex.h"
-#include "base/siphash.h"
 #include "base/utf8.h"
 #include "cli/shell_line.h"
+#include "client/command_key.h"
 #include "client/machine.h"
 #include "cmd/lockrun/holder/busy.h"
-
-/* The size limit for the command line that is hashed. It is above the kernel's
- * own limit, which is 6 MiB as of Linux 4.13. */
-enum { LINE_BYTES_MAX = 8 << 20 };
 
 static void read_host(char host[HF_HOST_SIZE])
 {
@@ -29,60 +23,19 @@ static void read_host(char host[HF_HOST_SIZE])
         snprintf(host, HF_HOST_SIZE, "%s", about.nodename);
 }
 
-/*
- * Whether `word` is spelled like an absolute path; the file system is not
- * consulted. A word with a blank does not count, because it is probably a shell
- * line that merely begins with a path.
- */
-static bool is_absolute(const char *word)
-{
-    return word[0] == '/' && !word[strcspn(word, " \t\n")];
-}
-
-/* Whether the command line could mean something else in another working
- * directory. */
-static bool depends_on_folder(char *const *command)
-{
-    bool depends = !is_absolute(command[0]);
-
-    for (size_t i = 1; command[i]; i++)
-        depends = depends || (command[i][0] != '-' && !is_absolute(command[i]));
-    return depends;
-}
-
-/*
- * Hashes the parts of the command line that the program's path does not cover:
- * the arguments, and the working directory if the line depends on it. Each part
- * is hashed with its terminating NUL, so that the two arguments "a" and "b"
- * differ from the one argument "ab".
- */
 static enum hf_err hash_line(char *const *command,
                              const uint8_t key[HF_SIPHASH_KEY_SIZE],
-                             char to[17], struct hf_error *error)
+                             char to[HF_COMMAND_HASH_SIZE],
+                             struct hf_error *error)
 {
-    char folder[PATH_MAX];
-    struct hf_buf all = HF_BUF_INIT(LINE_BYTES_MAX);
-    enum hf_err err = HF_ERR_OK;
+    char folder[PATH_MAX] = "";
 
-    if (depends_on_folder(command)) {
-        if (!program_folder(folder))
-            return hf_error_set_errno(
-                error, HF_ERR_USAGE, errno,
-                "cannot find the path of the working directory, which is part "
-                "of the lock's name; use --key");
-        err = hf_buf_add(&all, folder, strlen(folder) + 1);
-    }
-    for (size_t i = 1; command[i] && !err; i++)
-        err = hf_buf_add(&all, command[i], strlen(command[i]) + 1);
-    if (err)
-        (void)hf_error_set(
-            error, err,
-            "cannot hash the command line: out of memory, or too long");
-    else
-        hf_hex_number(hf_siphash(key, all.size ? all.data : "", all.size), 16,
-                      to);
-    hf_buf_clear(&all);
-    return err;
+    if (hf_command_depends_on_folder(command) && !program_folder(folder))
+        return hf_error_set_errno(
+            error, HF_ERR_USAGE, errno,
+            "cannot find the path of the working directory, which is part "
+            "of the lock's name; use --key");
+    return hf_command_hash(command, folder, key, to, error);
 }
 
 enum hf_err naming_key(const struct lockrun_options *options,
@@ -90,17 +43,12 @@ enum hf_err naming_key(const struct lockrun_options *options,
                        const struct hf_class *class, char key[HF_KEY_SIZE],
                        struct hf_error *error)
 {
-    /* For -c, derive the key as if the shell were /bin/sh. SHELL differs
-     * between a login and cron, and the same line must get the same key in
-     * both. */
-    char *const shell_line[] = {(char *)(uintptr_t) "/bin/sh",
-                                (char *)(uintptr_t) "-c",
-                                (char *)(uintptr_t)options->line, NULL};
+    char *const shell_line[] = HF_COMMAND_OF_LINE(options->line);
     char *const *command = options->line ? shell_line : options->command;
     bool is_bare = !strchr(command[0], '/');
     char user[16];
     char host[HF_HOST_SIZE] = "";
-    char hash[17];
+    char hash[HF_COMMAND_HASH_SIZE];
     /* The key of the hash is this machine's secret. But if all hosts must share
      * the lock, the secret stays all zero, so that every host computes the same
      * hash. */

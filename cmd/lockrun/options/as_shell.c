@@ -3,13 +3,17 @@
 #include "cmd/lockrun/options/as_shell.h"
 
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
 #include <unistd.h>
 
 #include "cli/shell_words.h"
+#include "client/command_key.h"
 #include "cmd/lockrun/options/options.h"
+#include "job/program.h"
 
 /* Whether `shell` is lockrun, also under the name by which we were called. */
 static bool is_lockrun(const char *shell, const char *called_as)
@@ -38,6 +42,18 @@ static enum hf_err restore_environment(const char *called_as,
     return HF_ERR_OK;
 }
 
+/* Writes the default note, or "" if its parts are unknown or too long. */
+static void make_note(char note[HF_NOTE_SIZE])
+{
+    const char *user = getenv("LOGNAME");
+    char folder[PATH_MAX];
+
+    if (!user || !program_folder(folder) ||
+        snprintf(note, HF_NOTE_SIZE, HF_CRON_NOTE, user, folder) >=
+            HF_NOTE_SIZE)
+        note[0] = '\0';
+}
+
 /*
  * Executes `lockrun WORDS -c LINE`. The options must be on the real command
  * line, because lockrun passes that on when it executes its helper for HTTPS.
@@ -47,7 +63,9 @@ static enum hf_err exec_with_options(const struct shell_words *words,
                                      char **argv, struct hf_error *error)
 {
     const char *path = (const char *)getauxval(AT_EXECFN);
-    char *command[SHELL_WORDS_MAX + 4] = {argv[0]};
+    char note[sizeof("--note=") + HF_NOTE_SIZE] = "--note=";
+    /* The note comes first, so that one in the words replaces it. */
+    char *command[SHELL_WORDS_MAX + 5] = {argv[0], note};
     struct lockrun_options options;
     struct hf_opts opts;
 
@@ -60,9 +78,10 @@ static enum hf_err exec_with_options(const struct shell_words *words,
             "run; set it to --class=batch (one run for all hosts) or "
             "--class=default (one on each host); with BusyBox's crond, write "
             "lockrun OPTIONS -c 'LINE' instead");
-    memcpy(command + 1, words->words, words->count * sizeof(*command));
-    memcpy(command + 1 + words->count, argv + 1, 2 * sizeof(*command));
-    if (options_read((int)words->count + 3, command, &options, &opts, error))
+    make_note(note + strlen(note));
+    memcpy(command + 2, words->words, words->count * sizeof(*command));
+    memcpy(command + 2 + words->count, argv + 1, 2 * sizeof(*command));
+    if (options_read((int)words->count + 4, command, &options, &opts, error))
         return hf_error_wrap(error, "LOCKRUN_OPTIONS");
     if (options.line != argv[2])
         return hf_error_set(
