@@ -21,6 +21,7 @@
 #include "client/remote.h"
 #include "client/remote_open.h"
 #include "cmd/lockctl/cron/mistakes.h"
+#include "cmd/lockctl/cron/split_lines.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/trial_job.h"
 
@@ -461,7 +462,14 @@ static void report_cron_mistake(void *doctor, const char *where,
 static void check_crontabs(struct doctor *doctor)
 {
     unsigned count = cron_find_mistakes(report_cron_mistake, doctor);
+    struct hf_error error;
 
+    /* After a failure, the request might only wait for its timeout. */
+    if (count && doctor->has_seen_host && doctor->worst != FAILURE &&
+        cron_find_split_lines(doctor->ctl, report_cron_mistake, doctor, &error))
+        report_check(
+            doctor, WARNING, "crontab", "this host", "try lockctl jobs",
+            "its lines were not compared with the jobs: %s", error.text);
     if (count)
         report_check(doctor, OK, "crontab", "this host", "",
                      "checked %u line%s with lockrun", count,

@@ -77,12 +77,20 @@ static bool read_variable(char *text, struct crontab_line *line)
     return true;
 }
 
-/* Cuts off what cron sends to the command's standard input. */
+/* Cuts off what cron sends to the command's standard input, and replaces each
+ * \% by %. */
 static void cut_input(char *command)
 {
-    while (*command && *command != '%')
-        command += command[0] == '\\' && command[1] ? 2 : 1;
-    *command = '\0';
+    char *to = command;
+
+    while (*command && *command != '%') {
+        if (command[0] == '\\' && command[1] == '%')
+            command++;
+        else if (command[0] == '\\' && command[1])
+            *to++ = *command++;
+        *to++ = *command++;
+    }
+    *to = '\0';
 }
 
 /* `user` is NULL for a system crontab, in which each line names its user. */

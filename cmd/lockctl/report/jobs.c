@@ -4,6 +4,8 @@
  * forget` retires a job. The service decides the state of a job
  * (core/job_status.h). The history only adds the counts of past runs.
  */
+#include "cmd/lockctl/report/jobs.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +16,7 @@
 #include "cli/terminal.h"
 #include "cli/user.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cron/line_index.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
@@ -36,6 +39,7 @@ static const struct table_column columns[] = {
     {.title = "HOST"},
     {.title = "USER", .drop = 2},
     {.title = "PROGRAMS", .drop = 1},
+    {.title = "CRONTAB", .drop = 2},
     {.title = NULL}};
 
 /* All that one command has read. */
@@ -44,6 +48,7 @@ struct listing {
     /* The jobs, and their past runs, sorted by job. */
     struct history history;
     struct history refused;
+    struct line_index crontabs;
     /* The first page from our own store, without its items. */
     struct hf_jobs_out summary;
     /* How far the service's clock is from ours, at least. */
@@ -71,10 +76,8 @@ static bool is_own_check(const struct lockctl *ctl, const char *key)
     return ctl->options.is_check && own && strcmp(own, key) == 0;
 }
 
-/* Adds the jobs of all pages to `history`, and sets *summary. */
-static enum hf_err read_pages(struct lockctl *ctl, struct history *history,
-                              struct hf_jobs_out *summary,
-                              struct hf_error *error)
+enum hf_err jobs_read_pages(struct lockctl *ctl, struct history *history,
+                            struct hf_jobs_out *summary, struct hf_error *error)
 {
     struct hf_request list = {.kind = HF_REQUEST_JOB_LIST,
                               .whole = history->is_whole};
@@ -107,7 +110,7 @@ static enum hf_err read_other_store(struct lockctl *ctl,
                                     struct hf_error *error)
 {
     struct hf_jobs_out summary;
-    enum hf_err err = read_pages(ctl, history, &summary, error);
+    enum hf_err err = jobs_read_pages(ctl, history, &summary, error);
 
     return err ? err : history_read_past(ctl, history, error);
 }
@@ -117,7 +120,7 @@ static enum hf_err read_jobs(struct lockctl *ctl, struct listing *listing,
 {
     int64_t asked_ms = now_ms(ctl);
     enum hf_err err =
-        read_pages(ctl, &listing->history, &listing->summary, error);
+        jobs_read_pages(ctl, &listing->history, &listing->summary, error);
 
     listing->skew_ms = MAX(asked_ms - listing->summary.now_ms,
                            listing->summary.now_ms - now_ms(ctl));
@@ -136,6 +139,24 @@ static void read_past(struct lockctl *ctl, struct listing *listing)
     history_sort_by_job(&listing->history.runs);
     listing->refused.key = listing->key;
     refused_read_all(ctl, &listing->refused);
+}
+
+static bool is_shell_line(const char *key)
+{
+    return strstr(key, "/bin/sh/line-");
+}
+
+/* Reading the crontabs may start crontab(1), so do it only if it can help. */
+static void read_crontabs(struct listing *listing)
+{
+    const struct history_jobs *jobs = &listing->history.jobs;
+
+    for (size_t i = 0; i < jobs->count; i++) {
+        if (is_shell_line(jobs->list[i].info.last.key)) {
+            line_index_read(&listing->crontabs);
+            return;
+        }
+    }
 }
 
 /* Gets the output of the job's failed run, or "". */
@@ -243,6 +264,7 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
                     const struct history_job *job, struct table *table)
 {
     const char *key = job->info.last.key;
+    const char *line = line_index_find(&listing->crontabs, &job->info);
     bool shows_current =
         job->info.running.run.started_ms && !job->info.failures;
     struct history_run run = shows_current ? current_run(job) : last_run(job);
@@ -269,7 +291,8 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
                          ? hf_user_name_on(who->uid, who->host).text
                          : "");
     /* The key of a shell line names only the shell. */
-    table_add(table, strstr(key, "/bin/sh/line-") ? who->program : "");
+    table_add(table, is_shell_line(key) ? who->program : "");
+    table_add(table, line ? line : "");
 }
 
 static void print_table(struct lockctl *ctl, const struct listing *listing)
@@ -290,8 +313,10 @@ static struct phrase describe_run(const char *label, struct history_run run)
     return phrase_of("%s %s", label, history_describe(&run).text);
 }
 
-static void print_problem(struct lockctl *ctl, const struct history_job *job)
+static void print_problem(struct lockctl *ctl, const struct listing *listing,
+                          const struct history_job *job)
 {
+    const char *line = line_index_find(&listing->crontabs, &job->info);
     char output[HF_OUTPUT_SIZE];
     struct phrase owner = {""};
 
@@ -299,10 +324,11 @@ static void print_problem(struct lockctl *ctl, const struct history_job *job)
         owner = phrase_of("; only user %s can forget it",
                           hf_user_name(job->owner).text);
     hf_escape_line(
-        &ctl->out, "%s: %s%s%s%s", job->info.last.key, job->info.why,
+        &ctl->out, "%s: %s%s%s%s%s", job->info.last.key, job->info.why,
         describe_run(job->info.failures ? ":" : "; last run:", last_run(job))
             .text,
-        describe_run("; running:", current_run(job)).text, owner.text);
+        describe_run("; running:", current_run(job)).text,
+        line ? phrase_of("; its line here is %s", line).text : "", owner.text);
     read_output(ctl, &job->info, output);
     for (char *rest = output; rest && *rest;)
         (void)hf_buf_printf(&ctl->out, "  | %s\n", strsep(&rest, "\n"));
@@ -324,6 +350,7 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
                          const struct history_job *job, struct hf_json *json)
 {
     const struct hf_job_info *info = &job->info;
+    const char *line = line_index_find(&listing->crontabs, info);
     struct history_run last = last_run(job);
     char output[HF_OUTPUT_SIZE];
 
@@ -334,6 +361,8 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
     hf_json_bool(json, "overdue", info->due.is_overdue);
     hf_json_text(json, "why", info->why);
     hf_json_u64(json, "failures_in_a_row", info->failures);
+    if (line)
+        hf_json_text(json, "crontab", line);
     if (info->due.every_ms) {
         hf_json_i64(json, "expect_every_ms", info->due.every_ms);
         history_time_json(json, "last_success", info->due.ok_ms);
@@ -457,7 +486,7 @@ static int print_jobs(struct lockctl *ctl, struct listing *listing)
     else if (jobs->count && !is_check)
         print_table(ctl, listing);
     for (size_t i = 0; !ctl->options.is_json && i < problems; i++)
-        print_problem(ctl, &jobs->list[i]);
+        print_problem(ctl, listing, &jobs->list[i]);
     if (!is_known && (is_check || listing->history.is_whole))
         return fail_no_job(ctl, listing);
     return (note_doubts(listing) || problems) && is_check;
@@ -477,6 +506,7 @@ static int list_jobs(struct lockctl *ctl, struct listing *listing)
         read_past(ctl, listing);
     if (listing->history.failed)
         return lockctl_failf(HF_ERR_NOMEM, "out of memory for the list");
+    read_crontabs(listing);
     return print_jobs(ctl, listing);
 }
 
@@ -491,6 +521,7 @@ int lockctl_jobs(struct lockctl *ctl)
 
     history_clear(&listing.history);
     history_clear(&listing.refused);
+    line_index_clear(&listing.crontabs);
     return status;
 }
 

@@ -9,6 +9,7 @@
 #include "client/arbiters.h"
 #include "client/call.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cron/crontab.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
@@ -189,6 +190,12 @@ void others_read(struct lockctl *ctl, others_read_fn *reader,
     (void)ctl;
     (void)reader;
     (void)history;
+}
+
+void crontabs_visit(crontab_visit_fn *visit, void *context)
+{
+    (void)visit;
+    (void)context;
 }
 
 /* ---- the commands -------------------------------------------------------- */
