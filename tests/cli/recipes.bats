@@ -171,34 +171,25 @@ print(server.server_port)
 server.handle_request()' >chat 3>&- &
     pids+=($!)
     within 30 test -s chat
-    recipe docs/cron.md 'jq -n' | sed "s,https://chat.example.org,http://127.0.0.1:$(<chat)," >post-failure
-    chmod +x post-failure
+    recipe docs/cron.md 'jq -n' | sed "s,https://chat.example.org,http://127.0.0.1:$(<chat)," >post
+    recipe docs/cron.md 'LOCK_LINE' | sed "s,/usr/local/bin,$D," >post-failure
+    chmod +x post post-failure
     recipe docs/cron.md 'on_failure:' | sed "s,/usr/local/bin,$D," >host.yaml
     recipe docs/cron.md 'keep_output' | mails 0 '*keep_output*'
     program job.sh 'echo "no \"space\" left"; exit 3'
-    mails 3 'no "space" left' <<<"HOLDFAST_CONFIG=$D/host.yaml lockrun --class=batch -- ./job.sh"
-    [[ $(<chat) == *"job.sh failed on $HOSTNAME: exited with 3"*'no "space" left' ]]
+    mails 3 'no "space" left' <<<"HOLDFAST_CONFIG=$D/host.yaml lockrun --class=batch -c './job.sh --all'"
+    [[ $(<chat) == *"$HOSTNAME: root in $D: ./job.sh --all"?"failed: exited with 3"*'no "space" left' ]]
     mails 1 '*  | no "space" left' <<<'lockctl jobs --check'
-}
-
-@test "guide: an outage is posted once an hour, and other failures each time" {
-    program bin/curl
-    program bin/jq
-    recipe docs/cron.md 'jq -n' | sed "s,/dev/shm,$D," >post-failure
-    stay_in_period 3600 30
-    for cause in unavailable sealed unavailable command command; do
-        is_silent <<<"LOCK_CAUSE=$cause sh post-failure"
-    done
-    [ "$(grep -c curl ran)" = 3 ]
 }
 
 @test "guide: the hourly checks are silent until the arbiter is gone" {
     two_persons
     lockrun --key=t/n/k -- true
+    program bin/post cat
     recipe docs/cron.md 'lockctl doctor' | is_silent
     kill "$arbiter_pid"
     within 30 gone "$arbiter_pid"
-    recipe docs/cron.md 'lockctl doctor' | tail -n 1 | mails 1 '*failure*'
+    recipe docs/cron.md 'lockctl doctor' | tail -n 1 | mails 0 '*failure*'
 }
 
 @test "guide: two people can force a lock of each built-in class, and a refusal says how to set that up" {

@@ -175,6 +175,27 @@ END
     done
 }
 
+@test "lockctl jobs finds each everyday line in the crontab, and doctor finds none split" {
+    [ "$(on web2 'lockctl jobs' | grep -o 'crontabs/app:[0-9]*' | sort -u | wc -l)" = 30 ]
+    run on web2 'lockctl doctor'
+    [[ $output == *' crontab '* && $output != *'runs twice'* ]]
+}
+
+# The chat is not reachable at first. Later a script takes the place of curl.
+@test "without mail, the lines missed in an outage and the posts that failed come as one list" {
+    local digest
+    recipe docs/cron.md 'jq -n' | on web1 'install /dev/stdin /usr/local/bin/post'
+    recipe docs/cron.md 'LOCK_LINE' | on web1 'install /dev/stdin /usr/local/bin/post-failure'
+    on web1 'run="lockrun --on-failure=/usr/local/bin/post-failure"
+        for line in "./daily --gc" ./poll ./poll; do $run --store=https://locks:1 -c "$line" || :; done
+        $run -c "exit 9" || :
+        mkdir chat; printf "#!/bin/sh\njq -r .text\n" | install /dev/stdin chat/curl'
+    digest=$(recipe docs/cron.md 'journalctl' | script_of_crontab)
+    within 60 exits 0 'failed: exited with 9' web1 "PATH=~/chat:\$PATH; $digest"
+    [ "${lines[0]}" = 'web1: not run here (locks unavailable): root in /root: ./daily --gc' ]
+    [ "$(grep -c poll <<<"$output")" = 1 ]
+}
+
 @test "a revoked host is refused" {
     recipe arbiter.8 'lockctl host revoke' | at_arbiter
     within 60 exits 77 revoked web3 'lockctl ls'

@@ -103,7 +103,7 @@ build_root() {
     needed=$(for package in "$packages"/holdfast{,-arbiter}_*.deb; do
         dpkg-deb -f "$package" Depends; done | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }' | paste -sd,)
     rm -rf "$1"
-    debian "$1" --include="$needed,age,cron,curl,dbus,dma,iproute2,openssh-server,openssl" \
+    debian "$1" --include="$needed,age,cron,curl,dbus,dma,iproute2,jq,openssh-server,openssl" \
         --include=procps,python3,systemd-sysv
 }
 

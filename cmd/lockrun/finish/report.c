@@ -61,10 +61,24 @@ static void add_output(char text[TEXT_SIZE], const char *tail)
         *end = end[1] ? '|' : '\0';
 }
 
+/* Returns the holder that this run is or would have been, for its names. */
+static struct hf_holder describe_run(const struct run *run)
+{
+    struct hf_holder who = {.program = ""};
+
+    if (run->program.absolute)
+        naming_holder(run->options, &run->program, &who);
+    return who;
+}
+
 static void write_log(const struct run *run, bool is_refused, int status)
 {
     const char *event = is_refused ? "busy" : "failure";
     int priority = is_refused ? LOG_NOTICE : LOG_ERR;
+    struct hf_holder who = describe_run(run);
+    const char *program = run->options->line && who.program[0]
+                              ? who.program
+                              : run->options->command[0];
     char entry[ENTRY_SIZE];
     char text[TEXT_SIZE];
 
@@ -72,8 +86,7 @@ static void write_log(const struct run *run, bool is_refused, int status)
         snprintf(entry, sizeof(entry), "%s; nothing was run", run->reason);
     else
         snprintf(entry, sizeof(entry), "%.600s failed: %s",
-                 run->fsm.key[0] ? run->fsm.key : run->options->command[0],
-                 run->reason);
+                 run->fsm.key[0] ? run->fsm.key : program, run->reason);
     /* Escape the text, so that a newline in a holder's note cannot start
      * another field of the journal entry. */
     hf_escape_cut(text, REASON_SIZE, entry, strlen(entry));
@@ -158,19 +171,16 @@ static bool finish_output(struct run *run)
  * only if there is output, so the failure would otherwise go unnoticed. */
 static void report_silent_failure(const struct run *run)
 {
-    char program[HF_PROGRAM_SIZE];
-    char host[HF_HOST_SIZE] = "";
+    struct hf_holder who = describe_run(run);
 
-    program_describe(&run->program, run->options->command, program);
-    naming_host(host);
-    say(&run->say, "%s failed on %s and printed nothing: %s", program, host,
-        run->reason);
+    say(&run->say, "%s failed on %s and printed nothing: %s", who.program,
+        who.host, run->reason);
 }
 
 static void start_failure_hook(struct run *run, int status)
 {
     const struct outcome *outcome = &run->fsm.outcome;
-    struct hf_holder who = {.program = ""};
+    struct hf_holder who = describe_run(run);
     struct environment_event event = {
         .reason = run->reason,
         .status = status,
@@ -178,10 +188,9 @@ static void start_failure_hook(struct run *run, int status)
         .job_token = outcome->job_token,
         .output = run->output.tail,
         .program = who.program,
+        .line = run->options->line,
     };
 
-    if (run->program.absolute)
-        naming_holder(run->options, &run->program, &who);
     hooks_failure(&run->hooks, &event);
 }
 

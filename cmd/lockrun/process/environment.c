@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,10 +27,12 @@ static const char *const names[] = {
     "LOCK_HOLDER_UID",  "LOCK_HOLDER_HOST",  "LOCK_HOLDER_PROGRAM",
     "LOCK_HOLDER_NOTE", "LOCK_HOLDER_SINCE", "LOCK_CAUSE",
     "LOCK_JOB_TOKEN",   "LOCK_OUTPUT",       "LOCK_PROGRAM",
+    "LOCK_LINE",
 };
 enum {
     NAME_COUNT = sizeof(names) / sizeof(names[0]),
     JOB_NAME_COUNT = 10,
+    LINE_SIZE = 1001, /* Cron itself accepts no longer line. */
     BYTES_MAX = 16384
 };
 
@@ -87,6 +90,14 @@ static void add_holder(struct hf_buf *text, const struct hf_holder *who,
     add_text(text, "LOCK_HOLDER_SINCE", since);
 }
 
+static void add_line(struct hf_buf *text, const char *line)
+{
+    char start[LINE_SIZE];
+
+    snprintf(start, sizeof(start), "%s", line);
+    add_text(text, "LOCK_LINE", start);
+}
+
 static void add_event(struct hf_buf *text,
                       const struct environment_event *event)
 {
@@ -102,6 +113,8 @@ static void add_event(struct hf_buf *text,
         add_text(text, "LOCK_OUTPUT", event->output);
     if (event->program)
         add_text(text, "LOCK_PROGRAM", event->program);
+    if (event->line)
+        add_line(text, event->line);
     if (event->lockrun)
         add_number(text, "LOCK_PID", event->lockrun);
     if (event->holder)

@@ -33,6 +33,7 @@ struct environment_event {
     /* For a failure: the program, as lockctl names it, or "". Otherwise NULL.
      */
     const char *program;
+    const char *line; /* For a failure with -c: the line. Otherwise NULL. */
     uint32_t lockrun; /* lockrun's pid, or 0 to leave LOCK_PID unset */
     const struct hf_hold_info *holder; /* the holder of the key, or NULL */
     const char *since; /* when the holder got the key, in RFC 3339 format */
