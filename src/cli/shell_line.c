@@ -34,8 +34,7 @@ static char opens(const char *word, const char *at, char closer)
         return *at;
     if (*at == '{' && before == '$')
         return '}';
-    if (*at == '(' &&
-        (before == '$' || closer == ')' || (before == '=' && !closer)))
+    if (*at == '(' && (before == '$' || closer == ')' || (before && !closer)))
         return ')';
     return '\0';
 }
@@ -73,12 +72,22 @@ static size_t size_of_redirection(const char *at)
     return size + strspn(at + size, "<>&|");
 }
 
+static bool token_has(const struct shell_scan *scan, const char *text)
+{
+    return memmem(scan->text, scan->size, text, strlen(text));
+}
+
+static bool is_assignment(const struct shell_scan *scan)
+{
+    return scan->text[strspn(scan->text, NAME_BYTES)] == '=';
+}
+
 static enum shell_token_kind kind_of_word(const struct shell_scan *scan)
 {
     if (scan->kind == SHELL_REDIRECTION)
         return SHELL_TARGET;
-    if (scan->has_program || shell_scan_is(scan, PREFIXES) ||
-        scan->text[strspn(scan->text, NAME_BYTES)] == '=')
+    if (scan->has_program || is_assignment(scan) ||
+        (shell_scan_is(scan, PREFIXES) && !token_has(scan, "/")))
         return SHELL_WORD;
     return SHELL_PROGRAM;
 }
@@ -184,21 +193,32 @@ static bool is_amount(const struct shell_scan *scan)
 static const char *find_wrapped(struct shell_scan scan)
 {
     bool is_wrapper = shell_scan_is(&scan, WRAPPERS);
+    bool takes_time = shell_scan_is(&scan, "timeout");
+    bool takes_numbers = shell_scan_is(&scan, "ionice nice");
     bool follows_option = false;
 
     if (!is_wrapper && !shell_scan_is(&scan, INTERPRETERS))
         return NULL;
     while (shell_scan_next(&scan) && scan.kind == SHELL_WORD) {
         bool is_option = *scan.text == '-';
+        bool may_be_amount = takes_time || (takes_numbers && follows_option);
 
-        if (!is_option && !is_amount(&scan) &&
-            !memchr(scan.text, '=', scan.size))
+        if (!is_option && !(may_be_amount && is_amount(&scan)) &&
+            !is_assignment(&scan))
             return follows_option ? NULL : scan.text;
         if (!is_wrapper)
             return NULL;
         follows_option = is_option;
     }
     return NULL;
+}
+
+/* Whether the token begins bash's $'TEXT' or <(COMMAND). The scan does not find
+ * the end of those, and so could take any later word for a program. */
+static bool confuses_scan(const struct shell_scan *scan)
+{
+    return token_has(scan, "$'") ||
+           (scan->kind == SHELL_REDIRECTION && *scan->rest == '(');
 }
 
 void shell_line_programs(const char *line, char *to, size_t size)
@@ -210,7 +230,7 @@ void shell_line_programs(const char *line, char *to, size_t size)
     const char *wrapped = NULL;
 
     *to = '\0';
-    while (shell_scan_next(&scan)) {
+    while (shell_scan_next(&scan) && !confuses_scan(&scan)) {
         struct name name = base_name(&scan);
         size_t length = strlen(name.text);
 
@@ -219,8 +239,8 @@ void shell_line_programs(const char *line, char *to, size_t size)
         else if (depth && shell_scan_is(&scan, "esac ]]"))
             depth--;
         if (depth || (scan.kind != SHELL_PROGRAM && scan.text != wrapped) ||
-            shell_scan_is(&scan, PREPARATIONS) || !length ||
-            strspn(name.text, NAME_BYTES ".+-") < length)
+            shell_scan_is(&scan, PREPARATIONS) || token_has(&scan, "=") ||
+            !length || strspn(name.text, NAME_BYTES ".+-") < length)
             continue;
         wrapped = find_wrapped(scan);
         if (used + strlen(", ") + length >= size)
