@@ -65,6 +65,27 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
     [[ $output == *'env, nice, sh"'* && $output != *secret* ]]
 }
 
+@test "the syntax of bash, and odd names of programs, make no argument look like a program" {
+    while read -r text; do
+        line --class=batch "$text" || :
+    done <<'END'
+true <(cat x) secret
+true >(cat) secret
+true @(a|secret)
+true $'a\'b;secret c'
+nice /data/dt=2027/load secret
+nice ${JOB:=true} secret
+nice 3d secret
+env -S 'true --pw=x' secret
+env -Strue 5 secret
+./do secret
+PW+=abc/secret true
+PW[1]=abc/secret true
+END
+    exits 0 nice lockctl jobs --json
+    [[ $output != *secret* ]]
+}
+
 @test "L10: a skipped job warns if the shell has opened a pipe or emptied a file for it" {
     local job='lockrun --once-per=day --skip -- seq 9'
     $job
@@ -138,9 +159,13 @@ LOCKRUN_OPTIONS=--class=batch --hold-min=1h
 0 3 * * * root four
 LOCKRUN_OPTIONS=--class=batch --store=$D/ran -c 'touch $D/ran'
 0 3 * * * root five
+LOCKRUN_OPTIONS=--class=batch # for the fleet
+0 3 * * * root six
+LOCKRUN_OPTIONS=--class=batch --
+0 3 * * * root seven
 END
     cat found
-    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '3 6 8' ]
+    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '3 6 8 12 14' ]
     grep 'app:3: .*did you mean --max-run' found
     [ ! -e ran ]
 }

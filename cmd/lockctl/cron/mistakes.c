@@ -148,7 +148,7 @@ static void check_equal_lines(struct search *search,
  * act on them. With --explain it opens no store and starts no program. */
 static enum hf_err parse_options(const char *options, struct hf_error *error)
 {
-    const char *argv[SHELL_WORDS_MAX + 3] = {"lockrun", "--explain=0"};
+    const char *argv[SHELL_WORDS_MAX + 5] = {"lockrun", "--explain=0"};
     struct child child = {.is_ours = true};
     struct shell_words words = {.count = 0};
     enum hf_err err =
@@ -156,6 +156,9 @@ static enum hf_err parse_options(const char *options, struct hf_error *error)
 
     for (size_t i = 0; !err && i < words.count; i++)
         argv[2 + i] = words.words[i];
+    /* Cron appends these too. */
+    argv[2 + words.count] = "-c";
+    argv[3 + words.count] = ":";
     if (!err && child_run(&child, argv, error) &&
         child.status == hf_err_status(HF_ERR_USAGE))
         err = HF_ERR_USAGE;

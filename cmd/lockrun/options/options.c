@@ -161,6 +161,8 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
         hf_key_complete(options->key, options->whole_key, error))
         return error->code;
     /* lockctl doctor uses --explain to have the other options checked. */
+    if (options->explained.is_given && opts->operand_count > 0)
+        return refuse(error, "only options and their values may be given here");
     if (options->explained.is_given)
         return HF_ERR_OK;
     return read_command(options, opts, error);
