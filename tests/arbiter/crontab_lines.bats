@@ -16,10 +16,10 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-# on_host COMMAND...: run COMMAND on a machine whose /etc is $D/etc.
+# on_host COMMAND...: run COMMAND on a machine whose /etc is $D/etc, and whose name is $HOST.
 on_host() {
-    unshare --map-root-user --mount sh -c \
-        'mount --bind "$0" /etc && mount -t tmpfs none /var/spool && exec "$@"' "$D/etc" "$@"
+    unshare --map-root-user --mount --uts sh -ec 'hostname "${HOST:-web1}"
+        mount --bind "$0" /etc; mount -t tmpfs none /var/spool; exec "$@"' "$D/etc" "$@"
 }
 
 # cron USER DIRECTORY LINE [OPTIONS]: run LINE as cron does.
@@ -53,11 +53,27 @@ END
     echo '* * * * * list echo digest' >>etc/cron.d/app
     cron list home 'echo digest'
     [ -z "$(split_lines)" ]
-    cron list other 'echo digest'
+    HOST=web2 cron list other 'echo digest'
     split_lines | tee found
     grep "app:3: the line runs twice.*(crontab of list in $D/other)" found
     lockctl forget "$(grep -oP "as \K\S+(?= on \S+ .crontab of list in $D/other)" found)"
     [ -z "$(split_lines)" ]
+}
+
+@test "doctor reports a HOME that another host lacks, but not slots or a move on one host" {
+    printf '%s\n' "HOME=$D/home" '* * * * * list echo digest' >>etc/cron.d/app
+    cron list home 'echo digest'
+    cron list other 'echo digest'
+    HOST=web2 cron list home 'echo digest' '--class=batch --slots=2'
+    [ -z "$(split_lines)" ]
+    HOST=web2 cron list / 'echo digest'
+    split_lines | grep 'app:4: the line runs twice'
+}
+
+@test "of two users with the same line, lockctl jobs names the one whose job has failed" {
+    printf '* * * * * %s /bin/false\n' news list >>etc/cron.d/app
+    run cron list home /bin/false --class=default
+    on_host lockctl jobs | grep 'its line here is /etc/cron.d/app:4$'
 }
 
 @test "doctor accepts the same line for another user, below HOME=, and without a home on any host" {
@@ -68,8 +84,8 @@ HOME=$D/other
 * * * * * list echo digest
 END
     cron list home 'echo digest'
-    cron list other 'echo digest'
-    cron news / 'echo digest'
+    HOST=web2 cron list other 'echo digest'
+    HOST=web3 cron news / 'echo digest'
     cron nobody / 'echo clean'
     [ -z "$(split_lines)" ]
     cron nobody / 'echo clean' --class=default

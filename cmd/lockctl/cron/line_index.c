@@ -20,8 +20,7 @@ struct line_hash {
 struct indexed_line {
     char *where;
     char *command;
-    /* The note of its runs, up to the directory. It is "" if the crontab sets
-     * HOME, so that the directory does not depend on the machine. */
+    /* The note of its runs, up to the directory. */
     char note[HF_NOTE_SIZE];
     struct line_hash for_fleet;
     struct line_hash for_host;
@@ -40,24 +39,24 @@ static struct line_hash hash_line(const char *line, const char *folder,
     return hash;
 }
 
-/* Finds the directory in which cron starts the line, as lockrun sees it. The
- * lines of users who are not in /etc/passwd are matched by the note instead. */
-static bool find_folder(const struct crontab_line *line, char folder[PATH_MAX])
+/*
+ * Finds the directory in which cron starts the line, or "". Symbolic links are
+ * not resolved, because the owner of a crontab could make that take very long.
+ * If the result is wrong, the job is still matched by its note.
+ */
+static void find_folder(const struct crontab_line *line, char folder[PATH_MAX])
 {
+    FILE *users = line->home[0] ? NULL : fopen("/etc/passwd", "re");
     const struct passwd *user;
-    FILE *users;
-    bool is_found;
 
-    if (line->home[0])
-        return realpath(line->home, folder);
-    users = fopen("/etc/passwd", "re");
+    snprintf(folder, PATH_MAX, "%s", line->home);
     if (!users)
-        return false;
-    while ((user = fgetpwent(users)) && strcmp(user->pw_name, line->user) != 0)
-        continue;
-    is_found = user && realpath(user->pw_dir, folder);
+        return;
+    while (!folder[0] && (user = fgetpwent(users))) {
+        if (strcmp(user->pw_name, line->user) == 0)
+            snprintf(folder, PATH_MAX, "%s", user->pw_dir);
+    }
     (void)fclose(users);
-    return is_found;
 }
 
 static void add_line(void *context, const struct crontab_line *line)
@@ -69,10 +68,8 @@ static void add_line(void *context, const struct crontab_line *line)
     if (!line->has_lockrun_as_shell ||
         !HF_ARRAY_RESERVE(index->lines, index->count, index->capacity))
         return;
-    if (!line->home[0])
-        snprintf(entry.note, sizeof(entry.note), HF_CRON_NOTE, line->user, "");
-    if (!find_folder(line, folder))
-        folder[0] = '\0';
+    snprintf(entry.note, sizeof(entry.note), HF_CRON_NOTE, line->user, "");
+    find_folder(line, folder);
     entry.for_fleet = hash_line(line->command, folder, fleet_secret);
     entry.for_host = hash_line(line->command, folder, index->machine.secret);
     entry.where = strdup(line->where);
@@ -103,30 +100,42 @@ static bool matches_by_note(const struct indexed_line *line,
 {
     const char *folder = run->who.note + strlen(line->note);
 
-    return line->note[0] && hf_begins_with(run->who.note, line->note) &&
+    return hf_begins_with(run->who.note, line->note) &&
            has_hash(run->key, hash_line(line->command, folder, secret));
+}
+
+/*
+ * Returns how well the line fits the run, or 0 if it does not. Several lines
+ * may have the same text. The one in the right directory fits best, and then
+ * the one of the right user.
+ */
+static int rate_line(const struct line_index *index,
+                     const struct indexed_line *line,
+                     const struct hf_hold_info *run)
+{
+    bool has_folder = has_hash(run->key, line->for_fleet) ||
+                      has_hash(run->key, line->for_host);
+    bool has_user = matches_by_note(line, run, fleet_secret) ||
+                    matches_by_note(line, run, index->machine.secret);
+
+    return 2 * has_folder + has_user;
 }
 
 const char *line_index_find(const struct line_index *index,
                             const struct hf_job_info *job)
 {
-    for (size_t i = 0; i < index->count; i++) {
-        const struct indexed_line *line = &index->lines[i];
+    const char *where = NULL;
+    int best = 0;
 
-        if (has_hash(job->last.key, line->for_fleet) ||
-            has_hash(job->last.key, line->for_host))
-            return line->where;
-    }
-    /* This comes second, because a crontab may have the same line again below
-     * HOME=. That is another job, and must not be taken for the first. */
     for (size_t i = 0; i < index->count; i++) {
-        const struct indexed_line *line = &index->lines[i];
+        int rating = rate_line(index, &index->lines[i], &job->last);
 
-        if (matches_by_note(line, &job->last, fleet_secret) ||
-            matches_by_note(line, &job->last, index->machine.secret))
-            return line->where;
+        if (rating > best) {
+            best = rating;
+            where = index->lines[i].where;
+        }
     }
-    return NULL;
+    return where;
 }
 
 void line_index_clear(struct line_index *index)

@@ -3,6 +3,7 @@
 #include "cmd/lockctl/cron/split_lines.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/hash_table.h"
 #include "cmd/lockctl/call.h"
@@ -15,14 +16,17 @@ static void report_pair(cron_mistake_fn *report, void *context,
 {
     char found[1024];
 
+    /* On one host, the directory has merely changed. */
+    if (strcmp(first->who.host, second->who.host) == 0)
+        return;
     snprintf(found, sizeof(found),
              "the line runs twice, because its directory differs between "
              "hosts: as %.80s on %.100s (%s), and as %.80s on %.100s (%s)",
              first->key, hf_holder_where(&first->who), first->who.note,
              second->key, hf_holder_where(&second->who), second->who.note);
     report(context, where, found,
-           "give the user the same existing home on all hosts, or set HOME= "
-           "above the line; then retire the unused key with lockctl forget");
+           "set HOME= above the line to a directory that exists on all hosts; "
+           "then retire each old key with lockctl forget");
 }
 
 static void report_pairs(const struct line_index *index,
@@ -38,7 +42,7 @@ static void report_pairs(const struct line_index *index,
         const struct hf_job_info *first;
 
         /* Each slot of a line is a job of its own. */
-        if (!where || hf_key_slot(job->last.key) > 1)
+        if (!where || hf_key_slot(job->last.key))
             continue;
         first = hf_table_find(&firsts, (uintptr_t)where);
         if (first)
