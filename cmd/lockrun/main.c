@@ -109,7 +109,7 @@ static void read_defaults(struct hf_sys *sys, const struct say *say_,
  * error may have garbled it.
  */
 static void report_refusal(struct hf_sys *sys, const struct say *say_,
-                           const struct hf_error *error)
+                           const struct hf_error *error, const char *line)
 {
     struct lockrun_options options = {.class_name = ""};
     struct signals signals = {.fd = -1};
@@ -124,6 +124,7 @@ static void report_refusal(struct hf_sys *sys, const struct say *say_,
         .cause = hf_err_name(error->code),
         .output = "",
         .program = "lockrun",
+        .line = line,
     };
     struct hf_config config;
 
@@ -161,7 +162,7 @@ int main(int argc, char **argv)
         status = finish(&say_, &out, &error, hf_err_status(error.code));
         if (!isatty(STDERR_FILENO) && !options.is_dry_run &&
             !options.explained.is_given)
-            report_refusal(&sys, &say_, &error);
+            report_refusal(&sys, &say_, &error, as_shell_line(argc, argv));
         return status;
     }
     if (opts.action != HF_OPTS_RUN) {

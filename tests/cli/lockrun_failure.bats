@@ -81,13 +81,13 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
 }
 
 @test "a mistyped option runs the hook of holdfast.yaml, once" {
-    echo 'on_failure: echo "$LOCK_CAUSE $LOCK_REASON" >>posted; lockrun --typo' >holdfast.yaml
+    echo 'on_failure: echo "$LOCK_CAUSE $LOCK_REASON ($LOCK_LINE)" >>posted; lockrun --typo' >holdfast.yaml
     lockrun --dry-run --max-runn=2h -- true || [ $? = 64 ]
     [ ! -e posted ]
     lockrun --max-runn=2h -- true || [ $? = 64 ]
     env SHELL=lockrun LOCKRUN_OPTIONS=--max-run=2hours lockrun -c true || [ $? = 64 ]
     env SHELL=lockrun lockrun -c true || [ $? = 78 ]
-    [[ $(<posted) == 'usage --max-runn'*'usage LOCKRUN_OPTIONS'*'config SHELL is lockrun'* ]]
+    [[ $(<posted) == 'usage --max-runn'*'usage LOCKRUN_OPTIONS'*'config SHELL is lockrun'*'(true)' ]]
     [ "$(wc -l <posted)" = 3 ]
 }
 

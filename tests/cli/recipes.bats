@@ -171,7 +171,7 @@ print(server.server_port)
 server.handle_request()' >chat 3>&- &
     pids+=($!)
     within 30 test -s chat
-    recipe docs/cron.md 'jq -n' | sed "s,https://chat.example.org,http://127.0.0.1:$(<chat)," >post
+    recipe docs/cron.md 'jq -Rs' | sed "s,https://chat.example.org,http://127.0.0.1:$(<chat)," >post
     recipe docs/cron.md 'LOCK_LINE' | sed "s,/usr/local/bin,$D," >post-failure
     chmod +x post post-failure
     recipe docs/cron.md 'on_failure:' | sed "s,/usr/local/bin,$D," >host.yaml

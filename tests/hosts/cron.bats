@@ -184,7 +184,7 @@ END
 # The chat is not reachable at first. Later a script takes the place of curl.
 @test "without mail, the lines missed in an outage and the posts that failed come as one list" {
     local digest
-    recipe docs/cron.md 'jq -n' | on web1 'install /dev/stdin /usr/local/bin/post'
+    recipe docs/cron.md 'jq -Rs' | on web1 'install /dev/stdin /usr/local/bin/post'
     recipe docs/cron.md 'LOCK_LINE' | on web1 'install /dev/stdin /usr/local/bin/post-failure'
     on web1 'run="lockrun --on-failure=/usr/local/bin/post-failure"
         for line in "./daily --gc" ./poll ./poll; do $run --store=https://locks:1 -c "$line" || :; done
@@ -192,8 +192,10 @@ END
         mkdir chat; printf "#!/bin/sh\njq -r .text\n" | install /dev/stdin chat/curl'
     digest=$(recipe docs/cron.md 'journalctl' | script_of_crontab)
     within 60 exits 0 'failed: exited with 9' web1 "PATH=~/chat:\$PATH; $digest"
-    [ "${lines[0]}" = 'web1: not run here (locks unavailable): root in /root: ./daily --gc' ]
+    [ "${lines[0]}" = 'web1: not run here: root in /root: ./daily --gc' ]
     [ "$(grep -c poll <<<"$output")" = 1 ]
+    exits 0 'there is no setting "on_falure"' web1 "echo 'on_falure: x' >typo.yaml
+        export HOLDFAST_CONFIG=typo.yaml PATH=~/chat:\$PATH; set +o pipefail; $digest"
 }
 
 @test "a revoked host is refused" {

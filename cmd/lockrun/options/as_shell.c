@@ -95,6 +95,11 @@ static enum hf_err exec_with_options(const struct shell_words *words,
                               "cannot start %s", path);
 }
 
+const char *as_shell_line(int argc, char **argv)
+{
+    return argc == 3 && strcmp(argv[1], "-c") == 0 ? argv[2] : NULL;
+}
+
 enum hf_err as_shell_prepare(int argc, char **argv, struct hf_error *error)
 {
     const char *shell = getenv("SHELL");
@@ -104,7 +109,7 @@ enum hf_err as_shell_prepare(int argc, char **argv, struct hf_error *error)
 
     if (argc < 1 || !shell || !is_lockrun(shell, argv[0]))
         return HF_ERR_OK;
-    if (argc != 3 || strcmp(argv[1], "-c") != 0)
+    if (!as_shell_line(argc, argv))
         return restore_environment(argv[0], error);
     if (options && shell_words_split(&words, options, strlen(options), error))
         err = hf_error_wrap(error, "LOCKRUN_OPTIONS");

@@ -18,4 +18,8 @@
  */
 enum hf_err as_shell_prepare(int argc, char **argv, struct hf_error *error);
 
+/* Returns LINE if the arguments are just -c LINE, as cron gives them to its
+ * shell. Otherwise returns NULL. */
+const char *as_shell_line(int argc, char **argv);
+
 #endif
