@@ -182,6 +182,23 @@ server.handle_request()' >chat 3>&- &
     mails 1 '*  | no "space" left' <<<'lockctl jobs --check'
 }
 
+@test "guide: with pipefail, a dump that fails is a failed job" {
+    program bin/pg_dump 'echo refused >&2; exit 2'
+    recipe docs/cron.md 'pipefail' | mails 2 refused
+}
+
+posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or lost*'; }
+
+@test "guide: a lost run is posted although its job has succeeded since" {
+    two_persons
+    program bin/post cat
+    holds a t/n/k --ttl=5s
+    kill -9 "$started"
+    lockrun --key=t/n/k -w 60 -- true
+    lockctl jobs --check
+    within 30 posts_lost_run
+}
+
 @test "guide: the hourly checks are silent until the arbiter is gone" {
     two_persons
     lockrun --key=t/n/k -- true
