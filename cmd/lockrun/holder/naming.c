@@ -80,16 +80,10 @@ enum hf_err naming_key(const struct lockrun_options *options,
     return hf_key_expand(class->key, &words, key, error);
 }
 
-void naming_host(char host[HF_HOST_SIZE])
-{
-    read_host(host);
-    hf_utf8_replace_invalid(host);
-}
-
 void naming_holder(const struct lockrun_options *options,
                    const struct program *program, struct hf_holder *holder)
 {
-    naming_host(holder->host);
+    read_host(holder->host);
     holder->pid = (uint32_t)getpid();
     /* Send our uid, because over HTTPS the lock server cannot find it out
      * itself. */
@@ -102,6 +96,7 @@ void naming_holder(const struct lockrun_options *options,
         program_describe(program, options->command, holder->program);
     if (options->note)
         snprintf(holder->note, sizeof(holder->note), "%s", options->note);
+    hf_utf8_replace_invalid(holder->host);
     hf_utf8_replace_invalid(holder->program);
     hf_utf8_replace_invalid(holder->note);
 }

@@ -30,8 +30,5 @@ enum hf_err naming_key(const struct lockrun_options *options,
  * process. */
 void naming_holder(const struct lockrun_options *options,
                    const struct program *program, struct hf_holder *holder);
-/* Puts the name of this host into `host`, in the form in which a holder's
- * record has it. */
-void naming_host(char host[HF_HOST_SIZE]);
 
 #endif
