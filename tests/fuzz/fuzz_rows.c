@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/siphash.h"
 #include "core/record.h"
 #include "service/service.h"
 #include "tests/fuzz/fuzz.h"
@@ -25,6 +26,11 @@ struct bed {
     struct hf_time now;
     bool has_hold;
     bool has_share;
+    /*
+     * A part of each grant id. A hold with the id of a request is that
+     * request's own, so the input must not be able to contain the id.
+     */
+    uint64_t input_hash;
 };
 
 static const struct hf_wall wall = {INT64_C(1780315200000000000)};
@@ -194,6 +200,8 @@ static void acquire(struct bed *bed, enum hf_mode mode, int64_t wait_ms,
                                  .in.acquire.wait_ms = wait_ms,
                                  .in.acquire.grant = {0xaa, number}};
 
+    memcpy(&request.in.acquire.grant[2], &bed->input_hash,
+           sizeof(bed->input_hash));
     if (!open_session(bed, &request.session))
         return;
     ask(bed, &request);
@@ -267,11 +275,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                          .key = "t/n/{user}"};
     static const struct hf_class *const list[] = {&hf_class_batch, &both};
     static const struct hf_core_classes classes = {.list = list, .count = 2};
+    static const uint8_t hash_key[HF_SIPHASH_KEY_SIZE];
     struct fuzz_input input = {data, size};
     struct hf_sim_options options = {.seed = 1};
     struct hf_core_options core = {.answer_limit = hf_span_ms(5000),
                                    .ops_max = 16};
-    struct bed bed = {.now = {1}};
+    struct bed bed = {.now = {1},
+                      .input_hash = hf_siphash(hash_key, data, size)};
     uint8_t traits = fuzz_byte(&input);
 
     options.traits = (struct hf_store_traits){.cheap_conflict = traits & 2,
