@@ -228,8 +228,11 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
          i < KILLS / pace || (board->jobs < jobs_min && i < 20 * KILLS / pace);
          i++) {
         int victim = rand() % WORKERS;
+        /* If too few jobs have finished between the faults, give them longer.
+         */
+        int round = 1 + i / (KILLS / pace);
 
-        usleep((useconds_t)(rand() % 15000 * pace));
+        usleep((useconds_t)(rand() % 15000 * pace * round));
         if (make_trouble && i % 3 == 0)
             make_trouble(lab);
         kill_worker(workers[victim]);
