@@ -61,9 +61,8 @@ END
 @test "a command line without --key gets the same key as before" {
     for_each_release <<'END'
 start_arbiter
-lockrun --class=batch -- /bin/true first second
-lockrun -- /bin/true first second
-keys() { grep -oP '"key": ?"\Klocal/[^"]*bin/true[^"]*' | sort -u; }
+grep -oP '^\$ \K.*true first second.*' "$samples/arbiter/commands.txt" | bash -e
+keys() { grep -oP '"key": ?"\Klocal/[^"]*/line-[^"]*' | sort -u; }
 keys <"$samples/arbiter/queries.txt" >expected
 lockctl history --json | keys | diff expected -
 END

@@ -4,3 +4,4 @@ mode: exclusive
 once_per: 5m
 purpose: correctness
 waiver: {owner: billing team, expires: 2020-06-30, why: the bank cannot check tokens}
+keep_output: true
