@@ -119,6 +119,7 @@ name_persons() {
 }
 
 @test "L13: guide: the hourly line, the timer and the line for anacron run once" {
+    through_arbiter
     stay_in_period 86400 30
     program job.sh
     for name in report reindex; do program bin/$name; done
@@ -148,6 +149,7 @@ name_persons() {
 }
 
 @test "guide: no mail for a job that succeeds; one that fails in silence is reported twice" {
+    through_arbiter
     recipe docs/cron.md '--output-on-failure' >crontab
     program job.sh 'echo chatter'
     is_silent <crontab
@@ -157,24 +159,31 @@ name_persons() {
 }
 mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 
-@test "guide: without mail, a failure and its output reach a chat and the arbiter" {
+# start_chat STATUS: start a server that answers one post with STATUS, and adds its text to the
+# file "chat". Install the guide's scripts for it, and its settings as host.yaml.
+start_chat() {
     command -v jq >/dev/null || skip 'no jq'
-    two_persons
-    python3 -u -c 'import http.server, json
+    python3 -u -c 'import http.server, json, sys
 class Chat(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         print(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["text"])
-        self.send_response(204)
+        self.send_response(int(sys.argv[1]))
+        self.send_header("Location", "/login")
         self.end_headers()
 server = http.server.HTTPServer(("127.0.0.1", 0), Chat)
 print(server.server_port)
-server.handle_request()' >chat 3>&- &
+server.handle_request()' "$1" >chat 3>&- &
     pids+=($!)
     within 30 test -s chat
     recipe docs/cron.md 'jq -Rs' | sed "s,https://chat.example.org,http://127.0.0.1:$(<chat)," >post
     recipe docs/cron.md 'LOCK_LINE' | sed "s,/usr/local/bin,$D," >post-failure
     chmod +x post post-failure
     recipe docs/cron.md 'on_failure:' | sed "s,/usr/local/bin,$D," >host.yaml
+}
+
+@test "guide: without mail, a failure and its output reach a chat and the arbiter" {
+    two_persons
+    start_chat 204
     recipe docs/cron.md 'keep_output' | mails 0 '*keep_output*'
     program job.sh 'echo "no \"space\" left"; exit 3'
     mails 3 'no "space" left' <<<"HOLDFAST_CONFIG=$D/host.yaml lockrun --class=batch -c './job.sh --all'"
@@ -182,8 +191,27 @@ server.handle_request()' >chat 3>&- &
     mails 1 '*  | no "space" left' <<<'lockctl jobs --check'
 }
 
+@test "guide: a freeze, a post that was redirected and a broken hook go to the journal" {
+    local line="HOLDFAST_CONFIG=$D/host.yaml lockrun --key=t/n/k -c ./job.sh"
+    start_chat 302
+    program job.sh 'exit 3'
+    program bin/logger '{ echo "$*"; cat; } >journal'
+    lockctl freeze t/ --until=1h --reason=upgrade
+    mails 87 '*frozen*' <<<"$line"
+    grep 'not run here: .*job.sh' journal
+    [ "$(wc -l <chat)" = 1 ]
+    lockctl thaw t/
+    mails 3 '*redirects*' <<<"$line"
+    grep 'failed: exited with 3' journal
+    chmod -x post-failure
+    mails 3 '*Permission denied*' <<<"$line"
+    grep 'post-failure has failed for .*job.sh' journal
+}
+
 @test "guide: with pipefail, a dump that fails is a failed job" {
     program bin/pg_dump 'echo refused >&2; exit 2'
+    recipe docs/cron.md 'pipefail' | mails 78 '*needs an arbiter*'
+    through_arbiter
     recipe docs/cron.md 'pipefail' | mails 2 refused
 }
 

@@ -191,11 +191,19 @@ END
         $run -c "exit 9" || :
         mkdir chat; printf "#!/bin/sh\njq -r .text\n" | install /dev/stdin chat/curl'
     digest=$(recipe docs/cron.md 'journalctl' | script_of_crontab)
-    within 60 exits 0 'failed: exited with 9' web1 "PATH=~/chat:\$PATH; $digest"
+    within 60 on web1 'journalctl -t unposted | grep "exited with 9"'
+    exits 0 'failed: exited with 9' web1 "PATH=~/chat:\$PATH; $digest"
     [ "${lines[0]}" = 'web1: not run here: root in /root: ./daily --gc' ]
     [ "$(grep -c poll <<<"$output")" = 1 ]
-    exits 0 'there is no setting "on_falure"' web1 "echo 'on_falure: x' >typo.yaml
-        export HOLDFAST_CONFIG=typo.yaml PATH=~/chat:\$PATH; set +o pipefail; $digest"
+    # Each entry is posted once, and good settings are not mentioned.
+    exits 0 '' web1 "PATH=~/chat:\$PATH; $digest"
+    [ -z "$output" ]
+    on web1 'logger -t unposted later'
+    within 60 exits 0 'web1: later' web1 "PATH=~/chat:\$PATH; $digest"
+
+    digest="export HOLDFAST_CONFIG=/run/wrong.yaml PATH=~/chat:\$PATH; set +o pipefail; $digest"
+    exits 0 'there is no setting "on_falure"' web1 "echo 'on_falure: x' >/run/wrong.yaml; $digest"
+    exits 0 'Permission denied' web1 "install -m 600 /etc/holdfast/holdfast.yaml /run/wrong.yaml; $digest"
 }
 
 @test "a revoked host is refused" {
