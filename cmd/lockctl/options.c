@@ -397,10 +397,6 @@ static const struct hf_opt watch_options[] = {
 };
 
 static const struct hf_opt jobs_options[] = {
-    OPT(is_failed, FLAG, .names = "failed",
-        .summary = "Show only jobs that are overdue or have failed.",
-        .help = "Show only jobs that are overdue, or whose last run failed "
-                "or was lost.")
     OPT(is_check, FLAG, .names = "check",
         .summary = "For cron: report only problems, and exit with 1.",
         .help = "Print nothing if all is well, which suits cron. If a job is "
@@ -409,6 +405,7 @@ static const struct hf_opt jobs_options[] = {
     OPT(since, TEXT, .names = "since", .argument = "TIME",
         .summary = "Count the runs since TIME (default: 24h).",
         .help = "Count the runs since TIME; the default is 24h.")
+    HF_OPT_REFUSED(NULL, "failed", "replaced by --check")
     HF_OPT_END,
 };
 

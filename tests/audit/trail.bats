@@ -70,7 +70,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     ctl compact --physical "$(revision)"
     by_hand
     exits 0 '"runs":2,"failures":1' lockctl jobs --json
-    exits 0 'died or lost' lockctl jobs --failed
+    exits 1 'died or lost' lockctl jobs --check
     exits 0 '"runs":2,"failures":1' answers 200 GET '/v1/trail?last=5'
     [ "$(grep -o '"state"' "$D/body" | wc -l)" = 2 ]
     [ "$(stat -c %a "$XDG_STATE_HOME"/holdfast-arbiter/*.trail)" = 600 ]

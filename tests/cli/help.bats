@@ -46,6 +46,7 @@ invocations() {
 lockctl held k --token=1|"lockctl is-holder"
 lockctl --json freezes|"lockctl ls --frozen"
 lockctl cluster status|"lockctl epoch show --check"
+lockctl jobs --failed|--check
 lockctl freeze t/ --why=x|--reason
 lockctl epoch advance --why x|--reason
 lockctl watch -c 1|-n

@@ -52,8 +52,8 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     [ "$(lockctl jobs --json | values runs)" = '2 1 2' ]
     [ "$(lockctl jobs --json | values failures)" = '1 0 1' ]
     [ "$(lockctl jobs --since 1ms --json | values runs)" = '1 0 0' ]
-    [ "$(lockctl jobs --failed --json | values status)" = 1 ]
-    [ -z "$(lockctl jobs --failed t/b)" ]
+    [ "$(lockctl jobs --check --json | values status)" = 1 ]
+    lockctl jobs --check t/b
 }
 
 @test "L25: a first run is running, in jobs and in history" {
@@ -75,14 +75,14 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     lockrun --key k -- true
     holds a k --ttl 5s
     kill -9 "$started"
-    within 30 says local/default/k lockctl jobs --failed
+    within 30 says 'local/default/k  lost' lockctl jobs
 }
 
 @test "a shared run that dies is lost, also while others go on, until the job succeeds" {
     holds a t/k --shared --ttl 5s
     first=$started
     holds b t/k --shared
-    [ -z "$(lockctl jobs --failed)" ]
+    lockctl jobs --check
     kill -9 "$first"
     within 30 says 't/k  lost' lockctl jobs
     # This removes the dead share from a local store.
@@ -116,7 +116,8 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
         PATH=$D:$PATH lockrun $command || :
     done
     [ "$(lockctl jobs --json | values runs)" = '3 3 3' ]
-    [ "$(lockctl jobs --failed --json | values failures)" = '2 2 2' ]
+    [ "$(lockctl jobs --json | values failures)" = '2 2 2' ]
+    [ "$(lockctl jobs --check --json | values failures_in_a_row)" = '2 2 2' ]
     [ "$(lockctl history --failed | grep -c ' not started ')" = 6 ]
 }
 
@@ -128,18 +129,18 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     lockrun --key k -w 600 -- "$D/none -psecret" || [ $? = 127 ]
     lockrun -- PASSWORD=secret true || :
     [ "$(token_of k)" = "$token" ]
-    [ "$(lockctl jobs --failed --json | values status)" = 127 ]
+    [ "$(lockctl jobs --check --json | values status)" = 127 ]
     [[ $(lockctl history --json) != *secret* ]]
     ends a "$started"
     lockrun --key k true
-    [ -z "$(lockctl jobs --failed)" ]
+    lockctl jobs --check
     [ "$(lockctl jobs --json | values failures)" = 2 ]
     lockrun --store "$D/none/db" --key k "$D/none" || [ $? = 127 ]
 }
 
 @test "a job with slots that cannot start is listed under the first slot" {
     lockrun --key t/k --slots 2 "$D/none" || [ $? = 127 ]
-    says 't/k/slot-1  failed  not started' lockctl jobs --failed
+    says 't/k/slot-1  failed  not started' lockctl jobs
 }
 
 @test "refused runs are counted, and change nothing in the store" {

@@ -257,7 +257,7 @@ END
     ended "$started"
     [ "$status" = 143 ]
     grep 'sent SIGKILL; --grace' err
-    lockctl jobs --failed | grep SIGTERM
+    lockctl jobs --check | grep SIGTERM
 }
 
 @test "the next job starts only after the first one has cleaned up" {

@@ -15,7 +15,7 @@ teardown() { lockrun_teardown; }
     touch {1..5}.log
     exits 0 '' sh -c "$(recipe holdfast-recipes.7 '--slots')"
     ls {1..5}.log.gz
-    [ -z "$(lockctl jobs --failed)" ]
+    lockctl jobs --check
 }
 
 @test "each job uses the slots up to its own N, and a class limits N" {

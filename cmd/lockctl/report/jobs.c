@@ -62,11 +62,6 @@ static int64_t now_ms(struct lockctl *ctl)
     return ctl->sys.wall(&ctl->sys).ns / 1000000;
 }
 
-static bool wants_only_problems(const struct lockctl *ctl)
-{
-    return ctl->options.is_check || ctl->options.is_failed;
-}
-
 /* A check that runs under lockrun fails whenever it reports something. If it
  * then reported that failure too, it would never succeed again. */
 static bool is_own_check(const struct lockctl *ctl, const char *key)
@@ -86,7 +81,7 @@ enum hf_err jobs_read_pages(struct lockctl *ctl, struct history *history,
     bool more;
 
     snprintf(list.key, sizeof(list.key), "%s", history->key);
-    if (wants_only_problems(ctl))
+    if (ctl->options.is_check)
         memcpy(list.in.jobs.states, HF_JOB_PROBLEMS, sizeof(HF_JOB_PROBLEMS));
     do {
         err = lockctl_call(ctl, &list, error);
@@ -479,7 +474,7 @@ static int print_jobs(struct lockctl *ctl, struct listing *listing)
     size_t problems = sort_jobs(jobs);
 
     /* The stores of other users are not filtered when they are read. */
-    if (wants_only_problems(ctl))
+    if (is_check)
         jobs->count = problems;
     if (ctl->options.is_json)
         print_json(ctl, listing);
