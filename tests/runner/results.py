@@ -6,7 +6,7 @@ import re
 import time
 from collections import Counter
 
-CMOCKA = re.compile(r"\[  (PASSED|FAILED|SKIPPED) +\] (\d+) test")
+CMOCKA = re.compile(r"\[  (PASSED|FAILED|SKIPPED) +\] (?:.*: )?(\d+) test")
 TOTALS = re.compile(r"(?:[A-Za-z]+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
 SKIP = re.compile(r"ok .*# skip|\[  SKIPPED \] \D|SKIP")
 FAILURE = re.compile(r"not ok | *FAIL|\[  FAILED  \] \D|tests/run: "
