@@ -304,7 +304,7 @@ results() { ctl get --prefix '' --keys-only | grep -a /job/; }
     run lockrun --key=t/n/k -c 'exit 3'
     lockrun --key=t/n/other -- true
     ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
-    [[ $(lockctl jobs) == *'t/n/k  failed  exit 3 '* ]]
+    [[ $(lockctl jobs t/n/k) == *'t/n/k  failed  exit 3 '* ]]
     reports partial report contention
     path=$(results | grep -a /t/n/k)
     ctl put "${path%/k}/old" "{\"version\":1,\"written_ms\":$(date -d '41 days ago' +%s000)}"
@@ -327,7 +327,7 @@ results() { ctl get --prefix '' --keys-only | grep -a /job/; }
     lockrun --key=t/n/k -- /none/such || [ $? = 127 ]
     lockrun --key=t/n/other -- true
     ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
-    [[ $(lockctl jobs --store="unix:$D/second") == *'t/n/k  failed  not started '* ]]
+    [[ $(lockctl jobs --store="unix:$D/second" t/n/k) == *'t/n/k  failed  not started '* ]]
 }
 
 has_series() { [ "$(ask GET /metrics | grep -o 'job_failures.*{key="reserved-[^}]*' | sort -u | wc -l)" = "$1" ]; }
