@@ -186,11 +186,13 @@ END
     local digest
     recipe docs/cron.md 'jq -Rs' | on web1 'install /dev/stdin /usr/local/bin/post'
     recipe docs/cron.md 'LOCK_LINE' | on web1 'install /dev/stdin /usr/local/bin/post-failure'
+    digest=$(recipe docs/cron.md 'journalctl' | script_of_crontab)
+    exits 0 '' web1 "$digest"
+    [ -z "$output" ]
     on web1 'run="lockrun --on-failure=/usr/local/bin/post-failure"
         for line in "./daily --gc" ./poll ./poll; do $run --store=https://locks:1 -c "$line" || :; done
         $run -c "exit 9" || :
         mkdir chat; printf "#!/bin/sh\njq -r .text\n" | install /dev/stdin chat/curl'
-    digest=$(recipe docs/cron.md 'journalctl' | script_of_crontab)
     within 60 on web1 'journalctl -t unposted | grep "exited with 9"'
     exits 0 'failed: exited with 9' web1 "PATH=~/chat:\$PATH; $digest"
     [ "${lines[0]}" = 'web1: not run here: root in /root: ./daily --gc' ]
@@ -203,7 +205,7 @@ END
 
     digest="export HOLDFAST_CONFIG=/run/wrong.yaml PATH=~/chat:\$PATH; set +o pipefail; $digest"
     exits 0 'there is no setting "on_falure"' web1 "echo 'on_falure: x' >/run/wrong.yaml; $digest"
-    exits 0 'Permission denied' web1 "install -m 600 /etc/holdfast/holdfast.yaml /run/wrong.yaml; $digest"
+    exits 0 'chmod 644' web1 "install -m 600 /etc/holdfast/holdfast.yaml /run/wrong.yaml; $digest"
 }
 
 @test "a revoked host is refused" {
