@@ -477,19 +477,13 @@ static void handle_session_opened(struct dispatcher *dispatcher,
 }
 
 /* Return true if it is certain that the ACQUIRE has not been granted. A wait
- * that has failed because of an outage of the store gives no such certainty:
- * another arbiter can hand the key to the waiter while this arbiter cannot
- * reach the store. */
+ * that has failed gives no such certainty, whatever the error: a release may
+ * have handed the key to the waiter just before. */
 static bool is_surely_not_granted(const struct hf_request *request)
 {
-    enum hf_err code = request->error.code;
-
-    if (request->answer != HF_ANSWER_FAILED)
-        return request->answer == HF_ANSWER_BUSY;
-    if (request->in.acquire.wait_ms && hf_err_is_outage(code))
-        return false;
-    return !request->unsettled && code != HF_ERR_UNAVAILABLE &&
-           code != HF_ERR_NOMEM;
+    if (request->answer == HF_ANSWER_FAILED)
+        return !request->out.acquire.has_written;
+    return request->answer == HF_ANSWER_BUSY;
 }
 
 /*

@@ -200,6 +200,7 @@ bool hf_acquire_encode(struct hf_op *op)
 {
     struct hf_holder *holder = &op->request->in.acquire.holder;
 
+    op->request->out.acquire.has_written = true;
     holder->epoch = op->core->seal.epoch;
     hf_since_now(op->core, holder);
     if (!hf_record_encode_holder(holder, &op->u.acquire.holder_value) &&
