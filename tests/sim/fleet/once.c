@@ -52,12 +52,16 @@ void once_clock_was_set(const struct machine *machine, bool is_host)
 
 bool once_may_refuse_clock(const struct run *run)
 {
-    bool is_wrong =
-        is_far_off(run->host->machine) || clock_set_at >= run->asked_at;
+    bool is_wrong = is_far_off(run->host->machine);
 
+    if (!run->job_run.period_ms)
+        return false;
+    /* The period comes from lockrun's start, which may be long before it asks.
+     */
+    is_wrong |= clock_set_at >= attempts[run->attempt].asked_at;
     for (size_t i = 0; i < fleet.plan.server_count; i++)
         is_wrong |= is_far_off(fleet.servers[i].machine);
-    return is_wrong && run->job_run.period_ms;
+    return is_wrong;
 }
 
 void once_begin(struct run *run)
