@@ -584,6 +584,23 @@ bool contention_is_over(void)
     return is_over;
 }
 
+static void check_waiters(const struct etcd_data *data)
+{
+    const Hf__KeyValue *row;
+    size_t at = 0;
+
+    while ((row = etcd_data_next(data, RECORD_WAIT "shop/race/", &at))) {
+        const struct acquisition *acquisition =
+            &acquisitions[strtol(record_text(row, "note"), NULL, 10)];
+        const struct session *session = acquisition->session;
+
+        if (!acquisition->names_session && !acquisition->is_given_up &&
+            !acquisition->claim.token &&
+            world.now < session->sent_at + session->ttl)
+            promise_check_waiter(data, row, session->sent_at);
+    }
+}
+
 void contention_check_commit(const struct etcd_data *data)
 {
     const Hf__KeyValue *put;
@@ -591,6 +608,7 @@ void contention_check_commit(const struct etcd_data *data)
 
     if (!records_open_epoch(data, etcd_data_revision(data) - 1))
         last_sealed_at = world.now;
+    check_waiters(data);
     while ((put = etcd_data_next_put(data, &at))) {
         long number;
 

@@ -9,6 +9,9 @@
  *   ended: a promised hold, or the record of its lease, is not in etcd.
  *   granted: etcd commits a hold that conflicts with a promised one.
  *   released: a hold is still in etcd after its release was confirmed.
+ *   waiter: an arbiter closes a session that is still in a queue, without
+ *   abandoning it first. A release could have handed it the key at any moment,
+ *   and another arbiter could have promised that hold to the client.
  *
  * The exceptions are acts of operators. A forced release in a fenced class and
  * an epoch advance with --now suspend the first two checks. A restore may lose
@@ -47,6 +50,14 @@ void promise_waived(const void *client, uint64_t token);
  * was requested at the time `sent_at`.
  */
 void promise_released(const char *key, uint64_t token, int64_t sent_at);
+
+/*
+ * Check a place in a queue. An arbiter has opened its session for a request of
+ * the time `sent_at`, which the client has not given up. Its TTL has not
+ * passed.
+ */
+void promise_check_waiter(const struct etcd_data *data, const Hf__KeyValue *row,
+                          int64_t sent_at);
 
 /* Check all promises. Call this when `data` has got a new revision. */
 void promises_check_commit(const struct etcd_data *data);
