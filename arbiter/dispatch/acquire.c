@@ -476,14 +476,13 @@ static void handle_session_opened(struct dispatcher *dispatcher,
     submit_acquire(dispatcher, pending);
 }
 
-/* Return true if it is certain that the ACQUIRE has not been granted. A wait
- * that has failed gives no such certainty, whatever the error: a release may
- * have handed the key to the waiter just before. */
+/* Return true if it is certain that the ACQUIRE has never been granted. A wait
+ * gives no such certainty, however it ends: a release may have handed the key
+ * to the waiter, and another arbiter may have told the client. */
 static bool is_surely_not_granted(const struct hf_request *request)
 {
-    if (request->answer == HF_ANSWER_FAILED)
-        return !request->out.acquire.has_written;
-    return request->answer == HF_ANSWER_BUSY;
+    return request->answer != HF_ANSWER_GRANTED &&
+           request->out.acquire.possible_writes == 0;
 }
 
 /*

@@ -651,10 +651,10 @@ struct hf_acquire_out {
     /* An earlier copy of the request had already got the key. Not on the
      * wire. */
     bool is_repeat;
-    /* A hold or a place in the queue was sent to the store. So even if the
-     * request has failed since, its session may have the key. Not on the
-     * wire. */
-    bool has_written;
+    /* The attempts to write a hold or a place in the queue, less those that
+     * are known to have changed nothing. Unless this is 0, the session may have
+     * got the key, whatever the answer is. Not on the wire. */
+    uint64_t possible_writes;
 };
 
 /*

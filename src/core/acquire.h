@@ -113,9 +113,9 @@ void hf_acquire_put_session(struct hf_op *op, enum hf_side side);
 
 /*
  * Encode our holder record with the current time. Also encode our session
- * record, unless that is encoded already. Call this only in order to write the
- * record, because it sets the request's `has_written`. op->request must not be
- * NULL. If out of memory, fails the operation and returns false.
+ * record, unless that is encoded already. Each call counts as one of the
+ * request's `possible_writes`. op->request must not be NULL. If out of memory,
+ * fails the operation and returns false.
  */
 bool hf_acquire_encode(struct hf_op *op);
 

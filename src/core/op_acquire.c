@@ -200,7 +200,7 @@ bool hf_acquire_encode(struct hf_op *op)
 {
     struct hf_holder *holder = &op->request->in.acquire.holder;
 
-    op->request->out.acquire.has_written = true;
+    op->request->out.acquire.possible_writes++;
     holder->epoch = op->core->seal.epoch;
     hf_since_now(op->core, holder);
     if (!hf_record_encode_holder(holder, &op->u.acquire.holder_value) &&
@@ -470,8 +470,7 @@ static const char *why_granted(const struct hf_op *op)
  * arbiter checks it here, for a client that has waited.
  *
  * If the policy now forbids the grant, the request fails although its hold
- * exists. The request's flag `unsettled` then tells the arbiter to release the
- * key.
+ * exists. The request's flag `unsettled` then tells the client so.
  */
 static bool is_still_allowed(struct hf_op *op)
 {
@@ -997,9 +996,23 @@ static void orphan_answer(struct hf_op *op)
     hf_op_end(op);
 }
 
+/* Return whether the store has answered that it has not put our hold or row. */
+static bool is_put_rejected(const struct hf_op *op)
+{
+    enum hf_outcome outcome = op->txn.send.store.outcome;
+
+    if (op->state != HF_ACQUIRE_TRY && op->state != HF_ACQUIRE_ENQUEUE)
+        return false;
+    if (outcome == HF_OUTCOME_COMMITTED)
+        return !op->txn.branch.held;
+    return outcome != HF_OUTCOME_UNKNOWN;
+}
+
 static void acquire_answer(struct hf_op *op, struct hf_send *send)
 {
     (void)send;
+    if (op->request && is_put_rejected(op))
+        op->request->out.acquire.possible_writes--;
     switch ((enum hf_acquire_state)op->state) {
     case HF_ACQUIRE_READ_JOB:
         handle_job_read(op);
