@@ -146,13 +146,15 @@ static void send_closed(struct endpoint *end, const char *why)
 static int64_t queue_handshake(const struct socket *socket)
 {
     struct machine *machine = socket->machine;
+    struct link *link = network_link(socket->remote, machine);
+    int64_t *end_at = link->has_own_queue ? &link->handshakes_end_at
+                                          : &machine->handshakes_end_at;
 
     if (socket->remote == machine)
         return world.now;
-    machine->handshakes_end_at =
-        MAX(machine->handshakes_end_at, world.now) + machine->handshake_time +
-        network_link(socket->remote, machine)->handshake_time;
-    return machine->handshakes_end_at;
+    *end_at = MAX(*end_at, world.now) + machine->handshake_time +
+              link->handshake_time;
+    return *end_at;
 }
 
 static void take_connect(struct endpoint *server)

@@ -63,6 +63,13 @@ struct link {
     int64_t delay;
     /* Added to the time that the receiving machine needs for a handshake. */
     int64_t handshake_time;
+    /*
+     * Whether the handshakes of this link wait only for each other, and when
+     * the last of them is done. A real arbiter serves each source address in
+     * turn, so a flood from one address does not queue ahead of the others.
+     */
+    bool has_own_queue;
+    int64_t handshakes_end_at;
 };
 
 /* Allocate a packet with a copy of `data`, which may be NULL if `size` is 0. */

@@ -225,6 +225,8 @@ void visitor_flood(struct fault *fault)
         (struct flood){.random = fault->random, .running = FLOOD_CONNECTIONS};
     flood->address = (size_t)between(&flood->random, 0,
                                      (int64_t)fleet.plan.server_count - 1);
+    network_link(fleet.stranger.machine, fleet.servers[flood->address].machine)
+        ->has_own_queue = true;
     flood->identity_count = one_in(&flood->random, 2) ? 1 : 20;
     world_log(DETAIL_STORY, "FAULT",
               "%d clients with %d identities flood an arbiter",
