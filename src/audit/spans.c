@@ -208,14 +208,16 @@ static bool is_start_in_doubt(const struct hf_spans *spans,
 static void bound_start(const struct hf_spans *spans, const struct hf_run *run,
                         struct hf_audit_span *span)
 {
+    int64_t seen_ms = INT64_MIN;
     struct hf_time_range gap;
 
+    if (hf_run_is_unconfirmed(run, HF_RUN_GRANTED))
+        span->sure_since_ms = seen_ms = run->steps[HF_RUN_GRANTED].seen_ms;
+    /* A wrong clock may also have dated the moment when the grant was seen. */
     if (is_start_in_doubt(spans, run, &gap)) {
         span->since_ms = MIN(MAX(span->since_ms, gap.first_ms), gap.last_ms);
-        span->sure_since_ms = gap.last_ms;
+        span->sure_since_ms = MAX(gap.last_ms, seen_ms);
     }
-    if (hf_run_is_unconfirmed(run, HF_RUN_GRANTED))
-        span->sure_since_ms = run->steps[HF_RUN_GRANTED].seen_ms;
 }
 
 static void add_spans_of_run(void *context, const struct hf_run *run)

@@ -847,6 +847,28 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 2 'perhaps held by' lockaudit who t/n/k --at "$before"
 }
 
+@test "nor is a hold whose grant was read late, by a wrong clock whose step has been trimmed away" {
+    local before=@$((EPOCHSECONDS - 100))
+    cluster c
+    touch "$D/behind"
+    LD_PRELOAD=$shim SHIM_AHEAD=-500 SHIM_WHILE=$D/behind serve --trail-size=1
+    first_epoch
+    settle
+    arbiter_stop
+    mkdir "$D/other"
+    socket=$D/second serve --etcd-state="$D/other"
+    socket=$D/second take t/n/k
+    sleep 4 # until the grant is too old for the restarted arbiter to confirm its time
+    LD_PRELOAD=$shim SHIM_AHEAD=-500 SHIM_WHILE=$D/behind serve --trail-size=1
+    settle
+    rm "$D/behind"
+    within 60 prints '"clock"' ask GET /v1/trail
+    cycles 32 3000
+    settle
+    [[ $(ask GET /v1/trail) != *'"clock"'* ]]
+    exits 2 'perhaps held by' lockaudit who t/n/k --at "$before"
+}
+
 @test "ls prints a long list in parts, with the waiters of each key" {
     begin
     curl -sf -Z --parallel-max 16 --unix-socket "$socket" -d '{"ttl_ms":600000}' \
