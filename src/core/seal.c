@@ -278,7 +278,7 @@ bool hf_seal_continues(const struct hf_core *core,
 
     if (record && !seal->sealed && record->changed == seal->revision)
         return true;
-    return record && !seal->sealed && record->changed > seal->revision &&
+    return record && !seal->sealed &&
            !hf_record_decode_epoch(record->value, &now, NULL) && !now.sealed &&
            now.epoch == seal->epoch &&
            memcmp(now.store_id, seal->identity.id, sizeof(now.store_id)) == 0;

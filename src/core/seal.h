@@ -65,6 +65,9 @@ bool hf_seal_agrees(const struct hf_core *core, const struct hf_record *record);
  * same epoch, as happens when the freezes or the shard map change. That is
  * enough to confirm an existing hold, but not to grant a new one. Returns false
  * if the store is sealed.
+ *
+ * `record` may be older than the cached record, because the answers of the
+ * store can overtake each other.
  */
 bool hf_seal_continues(const struct hf_core *core,
                        const struct hf_record *record);

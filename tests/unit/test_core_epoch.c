@@ -3,7 +3,8 @@
  * Tests requests that overlap with an advance of the epoch or with a restore.
  * Two cores, `a` and `b`, act as the arbiters of one simulated store that, like
  * etcd, does not raise its epoch by itself. Unlike a story (tests/story), a
- * test here can delay a single answer of the store. No time passes.
+ * test here can delay a single answer of the store. Time passes only where a
+ * test sets `now`.
  */
 #include <string.h>
 
@@ -19,7 +20,7 @@ struct arbiter {
     struct hf_store *store;
 };
 
-static const struct hf_time now = {1};
+static struct hf_time now;
 static struct hf_sim_world *world;
 static struct arbiter a, b;
 static struct hf_request requests[REQUESTS_MAX];
@@ -134,6 +135,18 @@ static void advance(struct arbiter *at)
     assert_int_equal(ask(at, request), HF_ANSWER_DONE);
 }
 
+/* This rewrites the epoch record without changing the epoch. */
+static void freeze_other_keys(struct arbiter *at)
+{
+    struct hf_request *freeze = new_request(HF_REQUEST_FREEZE);
+
+    memcpy(freeze->key, "t/other/", sizeof("t/other/"));
+    freeze->caller.sees_all = true;
+    freeze->in.freeze =
+        (struct hf_freeze_in){.until_wall_ms = 60000, .why = "repair"};
+    assert_int_equal(ask(at, freeze), HF_ANSWER_DONE);
+}
+
 /* Restore and free the snapshot. The revisions since then are used again. */
 static void restore(struct hf_sim_snapshot *snapshot)
 {
@@ -155,6 +168,7 @@ static int set_up(void **state)
                                             .in_arbiter = true};
 
     (void)state;
+    now = (struct hf_time){1};
     world = hf_sim_world_new(&store);
     hf_sim_world_advance(world, now);
     a = (struct arbiter){hf_core_new(&options, &classes), hf_sim_open(world)};
@@ -278,6 +292,43 @@ static void a_renewal_that_spans_an_advance_is_refused(void **state)
     assert_int_equal(answer_of(renew), HF_ANSWER_LOST);
 }
 
+/*
+ * Hand the key to a waiter at `a` just as its wait runs out. Return its answer
+ * if `event` happens before `a` learns of that from the store.
+ */
+static enum hf_answer
+answer_at_the_last_moment(void (*event)(struct arbiter *at))
+{
+    struct hf_request *holder = new_acquire(&b);
+    struct hf_request *waiter = new_acquire(&a);
+    struct hf_store_request *leave;
+
+    waiter->in.acquire.wait_ms = 10;
+    assert_int_equal(ask(&b, holder), HF_ANSWER_GRANTED);
+    finish(&a, begin(&a, waiter));
+    assert_int_equal(ask(&b, new_release(holder)), HF_ANSWER_DONE);
+    now = hf_time_add(now, hf_span_ms(10));
+    leave = deliver(&a, hf_store_next(a.store, now));
+    assert_non_null(leave);
+    event(&a);
+    (void)open_session(&a);
+    finish(&a, leave);
+    return answer_of(waiter);
+}
+
+static void a_hand_off_that_a_freeze_overtakes_is_reported(void **state)
+{
+    (void)state;
+    assert_int_equal(answer_at_the_last_moment(freeze_other_keys),
+                     HF_ANSWER_GRANTED);
+}
+
+static void a_hand_off_that_an_advance_overtakes_is_not_reported(void **state)
+{
+    (void)state;
+    assert_int_equal(answer_at_the_last_moment(advance), HF_ANSWER_FAILED);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -288,6 +339,8 @@ int main(void)
         TEST(a_hand_off_with_an_outdated_cache_writes_the_new_epoch),
         TEST(a_withdrawal_spares_another_hold_with_the_same_revision),
         TEST(a_renewal_that_spans_an_advance_is_refused),
+        TEST(a_hand_off_that_a_freeze_overtakes_is_reported),
+        TEST(a_hand_off_that_an_advance_overtakes_is_not_reported),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
