@@ -4,6 +4,9 @@
 
 #include "tests/sim/etcd/history.h"
 
+/* By default, etcd splits an answer into fragments of about this many bytes. */
+enum { FRAGMENT_SIZE = 2 << 20 };
+
 struct watcher {
     struct watcher *next;
     /* A copy of the request that created the watcher. */
@@ -76,18 +79,27 @@ static void send_events(struct watcher *watcher, const struct etcd_data *data,
     size_t end = find_in_log(data, member->revision + 1);
     Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
     Hf__Event *events = history_alloc((end - first) * sizeof(*events));
+    size_t size = 0;
 
     answer.events = history_alloc((end - first) * sizeof(*answer.events));
     for (size_t i = first; i < end; i++) {
-        Hf__Event *event = &events[answer.n_events];
+        Hf__Event *event = &events[i - first];
 
         if (!history_in_range(data->log[i]->kv.key, create->key,
                               create->range_end))
             continue;
+        if (size >= FRAGMENT_SIZE) {
+            answer.fragment = true;
+            send_answer(&answer, member, create->watch_id, to);
+            answer.fragment = false;
+            answer.n_events = size = 0;
+        }
         hf__event__init(event);
         event->is_delete = data->log[i]->is_delete;
         event->kv = &data->log[i]->kv;
         answer.events[answer.n_events++] = event;
+        if (create->fragment)
+            size += hf__event__get_packed_size(event);
     }
     if (answer.n_events)
         send_answer(&answer, member, create->watch_id, to);

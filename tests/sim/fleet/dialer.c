@@ -33,6 +33,16 @@ static struct sim_channel *own(struct hf_channel *channel)
 
 /* ---- channels ------------------------------------------------------------ */
 
+static void cancel(struct hf_channel *channel, struct hf_rpc *call)
+{
+    if (call->stream <= 0)
+        return;
+    (void)hf_table_remove(&own(channel)->calls, (uint64_t)call->stream);
+    socket_send(own(channel)->socket,
+                packet_new(PACKET_CANCEL, call->stream, NULL, 0));
+    call->stream = -1;
+}
+
 static void take_for_call(struct sim_channel *channel,
                           const struct packet *packet)
 {
@@ -43,8 +53,13 @@ static void take_for_call(struct sim_channel *channel,
     if (!call)
         return;
     if (packet->kind == PACKET_DATA) {
-        hf_assert(
-            hf_rpc_add_data(call, (const uint8_t *)packet->data, packet->size));
+        /* As the real channel does, reset the stream of a message that is too
+         * long. */
+        if (!hf_rpc_add_data(call, (const uint8_t *)packet->data,
+                             packet->size)) {
+            cancel(&channel->channel, call);
+            hf_rpc_close(call, false);
+        }
     } else {
         snprintf(status, sizeof(status), "%d", packet->status);
         hf_rpc_add_header(call, "grpc-status", strlen("grpc-status"), status,
@@ -105,16 +120,6 @@ static bool start(struct hf_channel *channel, struct hf_rpc *call,
     hf_assert(hf_table_add(&own(channel)->calls, (uint64_t)call->stream, call));
     resume(channel, call);
     return true;
-}
-
-static void cancel(struct hf_channel *channel, struct hf_rpc *call)
-{
-    if (call->stream <= 0)
-        return;
-    (void)hf_table_remove(&own(channel)->calls, (uint64_t)call->stream);
-    socket_send(own(channel)->socket,
-                packet_new(PACKET_CANCEL, call->stream, NULL, 0));
-    call->stream = -1;
 }
 
 static void ping(struct hf_channel *channel)
