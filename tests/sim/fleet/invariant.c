@@ -131,14 +131,6 @@ static void check_grant(const struct etcd_data *data, const Hf__KeyValue *hold,
 
 /* ---- other records ---- */
 
-static void session_in(const Hf__KeyValue *holder, char to[HF_KEY_SIZE])
-{
-    const char *id = record_text(holder, "session");
-    const char *end = rawmemchr(id, '"');
-
-    snprintf(to, HF_KEY_SIZE, "%.*s", (int)(end - id), id);
-}
-
 /* Return the exclusive hold of a session, or NULL unless it has exactly one. */
 static const Hf__KeyValue *only_hold_of(const struct etcd_data *data,
                                         const char *session)
@@ -148,7 +140,7 @@ static const Hf__KeyValue *only_hold_of(const struct etcd_data *data,
     size_t at = 0;
 
     while ((hold = etcd_data_next(data, RECORD_HOLD, &at))) {
-        session_in(hold, owner);
+        record_session(hold, owner);
         if (strcmp(owner, session) != 0)
             continue;
         if (found)
@@ -175,7 +167,7 @@ static void check_leftover(const struct etcd_data *data, const char *session)
                      key);
     row = before_commit(data, path);
     if (row) {
-        session_in(row, spare);
+        record_session(row, spare);
         roaming_note_spare(row, spare);
     }
 }

@@ -139,20 +139,19 @@ void promise_released(const char *key, uint64_t token, int64_t sent_at)
 void promise_check_waiter(const struct etcd_data *data, const Hf__KeyValue *row,
                           int64_t sent_at)
 {
-    const char *session = record_text(row, "session");
-    int length = (int)((const char *)rawmemchr(session, '"') - session);
+    char session[HF_KEY_SIZE];
     char abandoned[PATH_SIZE];
 
     if (sent_at <= suspended_until || sent_at <= restored_at ||
         has_lease_record(data, row))
         return;
-    snprintf(abandoned, sizeof(abandoned), RECORD_ABANDONED "%.*s", length,
-             session);
+    record_session(row, session);
+    snprintf(abandoned, sizeof(abandoned), RECORD_ABANDONED "%s", session);
     if (!etcd_data_get(data, abandoned, etcd_data_revision(data)))
         verdict_fail("waiter",
-                     "the session %.*s is closed while it waits, without being "
+                     "the session %s is closed while it waits, without being "
                      "abandoned",
-                     length, session);
+                     session);
 }
 
 void promises_check_commit(const struct etcd_data *data)

@@ -44,6 +44,14 @@ bool record_has_text(const Hf__KeyValue *record, const char *name,
            value[strlen(text)] == '"';
 }
 
+void record_session(const Hf__KeyValue *holder, char to[HF_KEY_SIZE])
+{
+    const char *id = record_text(holder, "session");
+    const char *end = rawmemchr(id, '"');
+
+    snprintf(to, HF_KEY_SIZE, "%.*s", (int)(end - id), id);
+}
+
 bool record_is_sealed(const Hf__KeyValue *epoch)
 {
     const char *value = record_find(epoch, "sealed");

@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "api/key.h"
 #include "tests/sim/etcd/data.h"
 
 #define RECORD_STORE "/holdfast/store"
@@ -43,6 +44,8 @@ long record_number(const Hf__KeyValue *record, const char *name);
 const char *record_text(const Hf__KeyValue *record, const char *name);
 bool record_has_text(const Hf__KeyValue *record, const char *name,
                      const char *text);
+/* Copy the id of the session from the record of a hold or of a waiter. */
+void record_session(const Hf__KeyValue *holder, char to[HF_KEY_SIZE]);
 /* Return whether an epoch record has the seal of an unfinished advance. */
 bool record_is_sealed(const Hf__KeyValue *epoch);
 
