@@ -65,8 +65,8 @@ struct link {
     int64_t handshake_time;
     /*
      * Whether the handshakes of this link wait only for each other, and when
-     * the last of them is done. A real arbiter serves each source address in
-     * turn, so a flood from one address does not queue ahead of the others.
+     * the last of them is done. A real arbiter puts the handshakes of an
+     * address that floods it into a separate queue (HF_RANK_CROWD).
      */
     bool has_own_queue;
     int64_t handshakes_end_at;
