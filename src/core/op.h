@@ -113,10 +113,11 @@ struct hf_acquire {
     struct hf_value session_value;
     uint8_t grant[HF_GRANT_ID_SIZE];
     enum hf_mode mode;
-    /* The revision of the epoch record, and the identity of the store, that the
-     * last write was conditional on. If the outcome of that write is unknown
-     * and either value has changed since, the operation answers LOST and does
-     * not try again; see handle_settlement. */
+    /* The epoch, the revision of its record, and the identity of the store,
+     * that the last write was conditional on. If the outcome of that write is
+     * unknown and the epoch or the identity has changed since, the operation
+     * answers LOST and does not try again; see handle_settlement. */
+    uint32_t epoch;
     uint64_t epoch_revision;
     struct hf_store_identity identity;
     /* We retry whenever we find that the epoch record has changed. This is the

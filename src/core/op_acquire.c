@@ -55,8 +55,7 @@ void hf_acquire_set_state(struct hf_op *op, enum hf_acquire_state to)
     static const unsigned moves[] = {
         [HF_ACQUIRE_START] = TO(START) | TO(READ) | TO(READ_JOB) | TO(TRY) |
                              TO(ENQUEUE) | TO(POLL) | TO(LEAVE),
-        [HF_ACQUIRE_READ] =
-            TO(START) | TO(TRY) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
+        [HF_ACQUIRE_READ] = TO(START) | TO(TRY) | TO(ORPHAN) | TO(ADOPT),
         [HF_ACQUIRE_READ_JOB] = TO(START),
         [HF_ACQUIRE_TRY] = TO(START) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
         [HF_ACQUIRE_ADOPT] = TO(START) | TO(ORPHAN),
@@ -136,6 +135,7 @@ void hf_acquire_guard(struct hf_op *op)
     const struct hf_session_ref *session = &op->u.acquire.session;
 
     hf_assert(!op->core->seal.known || !op->core->seal.sealed);
+    op->u.acquire.epoch = op->core->seal.epoch;
     op->u.acquire.epoch_revision = op->core->seal.revision;
     op->u.acquire.identity = op->core->seal.identity;
     op->txn.send.store.expect = op->core->seal.identity;
@@ -664,7 +664,11 @@ bool hf_acquire_handle_refusal(struct hf_op *op,
         hf_acquire_retry(op);
         return true;
     case HF_OUTCOME_UNKNOWN:
-        hf_acquire_settle(op);
+        /* A read leaves nothing to settle. */
+        if (op->state == HF_ACQUIRE_READ)
+            hf_acquire_retry(op);
+        else
+            hf_acquire_settle(op);
         return true;
     }
     return false;
@@ -894,7 +898,7 @@ void hf_acquire_settle(struct hf_op *op)
 }
 
 /*
- * Return whether the epoch record and the store's identity are still those
+ * Return whether the epoch and the store's identity are still those
  * under which the write with the unknown outcome was sent.
  */
 static bool is_same_epoch_as_sent(const struct hf_op *op,
@@ -903,8 +907,8 @@ static bool is_same_epoch_as_sent(const struct hf_op *op,
     const struct hf_acquire *acquire = &op->u.acquire;
     const struct hf_store_identity *now = &op->txn.send.store.identity;
 
-    return hf_seal_agrees(op->core, seen->epoch) &&
-           seen->epoch->changed == acquire->epoch_revision &&
+    return hf_seal_continues(op->core, seen->epoch) &&
+           op->core->seal.epoch == acquire->epoch &&
            now->epoch_min == acquire->identity.epoch_min &&
            memcmp(now->id, acquire->identity.id, sizeof(now->id)) == 0;
 }
@@ -952,7 +956,7 @@ static void handle_settlement(struct hf_op *op)
     }
     if (!is_same_epoch_as_sent(op, &seen)) {
         /*
-         * The epoch record or the store's identity has changed since we sent
+         * The epoch or the store's identity has changed since we sent
          * the write whose outcome was unknown. That write may have granted us
          * the key in the old epoch. Trying again could then grant the same
          * request a second time, in a new epoch. So answer LOST, as if the

@@ -543,7 +543,7 @@ void hf_wait_polled(struct hf_op *op)
     uint64_t revision;
 
     if (store->outcome == HF_OUTCOME_FAILED ||
-        (store->outcome == HF_OUTCOME_UNKNOWN && op->u.acquire.only_reads)) {
+        (store->outcome == HF_OUTCOME_UNKNOWN && !takes)) {
         /* The store is unavailable: keep waiting until the request's wait is
          * over. Set no watch, because a watch might wake us again and again for
          * nothing. */

@@ -329,6 +329,30 @@ static void a_hand_off_that_an_advance_overtakes_is_not_reported(void **state)
     assert_int_equal(answer_at_the_last_moment(advance), HF_ANSWER_FAILED);
 }
 
+/* A false LOST would make the client kill all other jobs of its session. */
+static void a_freeze_does_not_spoil_the_settlement_of_a_grant(void **state)
+{
+    struct hf_request *acquire = new_acquire(&a);
+    struct hf_store_request *grant = deliver(&a, begin(&a, acquire));
+
+    (void)state;
+    freeze_other_keys(&b);
+    grant->outcome = HF_OUTCOME_UNKNOWN;
+    finish(&a, grant);
+    assert_int_equal(answer_of(acquire), HF_ANSWER_GRANTED);
+}
+
+static void a_read_without_an_answer_is_no_change_of_the_epoch(void **state)
+{
+    struct hf_request *acquire = new_acquire(&a);
+    struct hf_store_request *read = begin(&a, acquire);
+
+    (void)state;
+    read->outcome = HF_OUTCOME_UNKNOWN;
+    finish(&a, read);
+    assert_int_equal(answer_of(acquire), HF_ANSWER_GRANTED);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -341,6 +365,8 @@ int main(void)
         TEST(a_renewal_that_spans_an_advance_is_refused),
         TEST(a_hand_off_that_a_freeze_overtakes_is_reported),
         TEST(a_hand_off_that_an_advance_overtakes_is_not_reported),
+        TEST(a_freeze_does_not_spoil_the_settlement_of_a_grant),
+        TEST(a_read_without_an_answer_is_no_change_of_the_epoch),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
