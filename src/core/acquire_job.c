@@ -61,6 +61,23 @@ static bool has_tolerable_clock(struct hf_op *op)
 }
 
 /*
+ * Hash the client's identity, with one of the client's random ids as the key.
+ * Anybody can read the result in a record, but cannot learn the id from it. The
+ * store's secret is not used, because a job's record can move to another store.
+ * Different values of `label` give independent hashes.
+ */
+static uint64_t hash_identity(const struct hf_op *op,
+                              const uint8_t id[HF_SIPHASH_KEY_SIZE], char label)
+{
+    const char *identity = op->request->caller.identity;
+    char text[1 + HF_IDENTITY_SIZE] = {label};
+    size_t size = strlen(identity);
+
+    memcpy(text + 1, identity, size);
+    return hf_siphash(id, text, 1 + size);
+}
+
+/*
  * Return the value that identifies the owner in a record. Anybody can read
  * records, so in an arbiter it is a keyed hash of the owner id and the
  * identity, or 0 if the client has sent no owner id. Without an arbiter there
@@ -69,21 +86,22 @@ static bool has_tolerable_clock(struct hf_op *op)
 static uint64_t hash_owner(const struct hf_op *op)
 {
     const uint8_t *owner_id = op->request->in.acquire.owner_id;
-    const char *identity = op->request->caller.identity;
-    /* The hashes for session ids and grant ids use the same secret. The prefix
-     * "O" keeps this hash distinct from those. */
-    char text[1 + HF_OWNER_ID_SIZE + HF_IDENTITY_SIZE] = "O";
-    size_t size;
 
     if (!op->core->options.in_arbiter)
         return UINT64_C(1) + op->request->caller.uid;
     if (hf_is_zero(owner_id, HF_OWNER_ID_SIZE))
         return 0;
-    size = strlen(identity);
-    memcpy(text + 1, owner_id, HF_OWNER_ID_SIZE);
-    memcpy(text + 1 + HF_OWNER_ID_SIZE, identity, size);
-    return 1 | hf_siphash(op->core->options.session_key_at, text,
-                          1 + HF_OWNER_ID_SIZE + size);
+    return 1 | hash_identity(op, owner_id, 'O');
+}
+
+/* Tie the id of a run to the client's identity, as the grant id is, so that
+ * nobody else can pose as a retry of this run. */
+static void hash_run_id(const struct hf_op *op, uint8_t id[HF_GRANT_ID_SIZE])
+{
+    const uint64_t halves[] = {hash_identity(op, id, 'R'),
+                               hash_identity(op, id, 'S')};
+
+    memcpy(id, halves, sizeof(halves));
 }
 
 bool hf_acquire_prepare_run(struct hf_op *op)
@@ -101,12 +119,10 @@ bool hf_acquire_prepare_run(struct hf_op *op)
         return true;
     *run = asked->run;
     run->owner = run->may_repeat ? hash_owner(op) : 0;
-    /* Tie the id to the client's identity, as the grant id is, so that nobody
-     * else can pose as a retry of this run. */
     if (hf_is_zero(run->id, sizeof(run->id)))
-        memcpy(run->id, op->u.acquire.grant, sizeof(run->id));
-    else
-        hf_policy_make_grant_id(op, asked->run.id, run->id);
+        memcpy(run->id, asked->grant, sizeof(run->id));
+    if (op->core->options.in_arbiter)
+        hash_run_id(op, run->id);
     return !run->period_ms || has_tolerable_clock(op);
 }
 

@@ -307,6 +307,29 @@ daily_jobs_are_in() {
     [ -z "$(expected_in b c)" ]
 }
 
+@test "after a move, neither the retry of a run nor a repeat by its owner is a duplicate" {
+    local now=$(date +%s000)
+    # starts STATUS RUN OWNER: ask for the key, and end the session without a release.
+    starts() {
+        answers "$1" POST /v1/locks/e/n/k "$(printf '{"period_ms":86400000,"may_repeat":true,
+            "period_start_ms":%d,"started_ms":%d,"clock_ms":%d,"run_id":"%032d","owner_id":"%032d"}' \
+            "$now" "$now" "$now" "$2" "$3")"
+        [ "$1" != 201 ] ||
+            ask DELETE "/v1/sessions/$(sed 's/.*"session":"\([^"]*\)".*/\1/' "$D/body")"
+    }
+    serve old 'a b' 'coord: [a]'
+    move a b
+    starts 201 1 1
+    serve new 'a b' "$ENTITY_B"
+    move
+    starts 409 2 2
+    starts 201 2 1
+    use old
+    move
+    starts 409 3 0
+    starts 201 2 0
+}
+
 @test "--once-per and --expect-every survive a move that is cut off after each of its writes" {
     local cuts=0 name key
     serve old 'a b' 'coord: [a]'
