@@ -98,6 +98,15 @@ static struct hf_request request_to(const struct cluster *cluster,
     return request;
 }
 
+static bool apply_files(const struct server *server)
+{
+    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY};
+    bool is_done = call_as_root(server, &request);
+
+    hf_request_clear(&request);
+    return is_done;
+}
+
 /* ---- epochs -------------------------------------------------------------- */
 
 bool operator_show_epoch(const struct server *server,
@@ -488,6 +497,23 @@ static void replace_data(struct fault *fault, struct cluster *cluster,
 }
 
 /*
+ * The policy that has put an omitted class back may have existed only in etcd
+ * and on disks that are lost. So repeat it, as docs/operations.md says.
+ */
+static void repeat_lost_policy(struct hf_sim_random *random)
+{
+    bool is_disk_lost = false;
+
+    for (size_t i = 0; i < fleet.plan.server_count; i++)
+        is_disk_lost |= fleet.servers[i].has_lost_disk;
+    if (!is_disk_lost || !plan_has(&fleet.plan, FAULT_OMIT_CLASS))
+        return;
+    SAY("applies the policy again");
+    while (!task_is_killed() && !apply_files(fleet_any_server(random)))
+        task_sleep(4 * RETRY_AFTER);
+}
+
+/*
  * Restore `snapshot` and advance the epoch. The snapshot may have an old shard
  * map or none, so a fleet with two clusters also needs a move afterwards.
  */
@@ -507,6 +533,7 @@ static void restore(struct fault *fault, struct cluster *cluster,
     advance_until_done(&fault->random, cluster, false);
     if (fleet.plan.cluster_count > 1)
         move_until_done(&fault->random);
+    repeat_lost_policy(&fault->random);
     once_may_forget_until(world.now);
     finish_ending_holds();
 }
@@ -620,15 +647,6 @@ void operator_apply(struct fault *fault)
             request.out.policy.version);
     paths_end_allowance(MAY_REFUSE);
     hf_request_clear(&request);
-}
-
-static bool apply_files(const struct server *server)
-{
-    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY};
-    bool is_done = call_as_root(server, &request);
-
-    hf_request_clear(&request);
-    return is_done;
 }
 
 void operator_omit_class(struct fault *fault)

@@ -457,6 +457,7 @@ void server_wipe_disk(struct server *server)
     static const char *const endings[] = {"", "-wal", "-shm"};
     char path[PATH_MAX];
 
+    server->has_lost_disk = true;
     disk_wipe(&server->disk);
     for (size_t cluster = 0; cluster < CLUSTERS_MAX; cluster++) {
         for (size_t i = 0; i < sizeof(endings) / sizeof(*endings); i++) {

@@ -33,6 +33,8 @@ struct server {
     const struct hf_class *missing_class;
     /* How often the machine was replaced. This is part of its host name. */
     int replacements;
+    /* Whether the disk has ever been wiped. */
+    bool has_lost_disk;
 
     /* The remaining members describe the arbiter's process. */
     struct task *task; /* NULL while the arbiter is not running. */
