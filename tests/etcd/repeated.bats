@@ -25,8 +25,9 @@ is_held_later() {
     answers 409 POST /v1/locks/t/n/k '{}'
 }
 
-@test "an arbiter does not take back a grant that its client has got from another one" {
-    local first held
+# Starts two arbiters, takes t/n/k with the token $held, and queues $request at the arbiter
+# whose pid is $first. $socket leads to the other one.
+queue_at_the_first_arbiter() {
     etcd_cluster one 1
     arbiter_run --store="etcd:$etcd_urls" --listen="unix:$D/first" --classes="$D/classes"
     first=$arbiter_pid
@@ -36,11 +37,38 @@ is_held_later() {
     held=$(token)
     is_queued() { [[ $(socket=$D/first ask POST /v1/locks/t/n/k "$request") == *'"place":1'* ]]; }
     within 1 is_queued
+}
+
+get_the_grant_from_the_other_arbiter() {
     kill -STOP "$first"
     answers 204 DELETE "/v1/locks/t/n/k?token=$held"
     within 1 answers 201 POST /v1/locks/t/n/k "$request"
+}
+
+@test "an arbiter does not take back a grant that its client has got from another one" {
+    queue_at_the_first_arbiter
+    get_the_grant_from_the_other_arbiter
     kill -CONT "$first"
     is_held_later
+}
+
+@test "a wait that runs out does not close a session that its client has got elsewhere" {
+    local session
+    request=${request/60000/4000}
+    queue_at_the_first_arbiter
+    # With a long poll in progress, the first arbiter keeps the wait until it runs out.
+    curl -s --unix-socket "$D/first" -d "$request" http://arbiter/v1/locks/t/n/k 3>&- &
+    pids+=($!)
+    sleep 0.3
+    get_the_grant_from_the_other_arbiter
+    held=$(token)
+    session=$(grep -o '"session":"[^"]*"' "$D/body")
+    answers 201 POST /v1/locks/t/n/other "{$session}"
+    answers 204 DELETE "/v1/locks/t/n/k?token=$held"
+    sleep 4
+    kill -CONT "$first"
+    sleep 1
+    answers 409 POST /v1/locks/t/n/other '{}'
 }
 
 @test "a copy of a request that arrives late, without its sender, releases nothing" {
