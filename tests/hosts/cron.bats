@@ -186,7 +186,8 @@ END
     local digest
     recipe docs/cron.md 'jq -Rs' | on web1 'install /dev/stdin /usr/local/bin/post'
     recipe docs/cron.md 'LOCK_LINE' | on web1 'install /dev/stdin /usr/local/bin/post-failure'
-    digest=$(recipe docs/cron.md 'journalctl' | script_of_crontab)
+    recipe docs/cron.md 'journalctl' | on web1 'install /dev/stdin /usr/local/bin/post-backlog'
+    digest=$(recipe docs/cron.md 'post-backlog' | script_of_crontab)
     exits 0 '' web1 "$digest"
     [ -z "$output" ]
     on web1 'run="lockrun --on-failure=/usr/local/bin/post-failure"
