@@ -21,8 +21,6 @@ is_refused() {
     [[ $status == 69 && $output == *"$1"* ]]
 }
 
-has_one_lease() { [ "$(ctl get --prefix /holdfast/lease/ --keys-only | grep -c .)" = 1 ]; }
-
 # nearly_full QUOTA-OF-ETCD [OPTION...]: check that the arbiter refuses new locks once
 # etcd's database has reached 80 % of 8 MiB. etcd is started with a quota of QUOTA-OF-ETCD
 # MiB, and the arbiter with the OPTIONs. So either QUOTA-OF-ETCD must be 8, or an OPTION
@@ -40,9 +38,6 @@ nearly_full() {
     done
     within 20 is_refused 'has used 80 % of its quota of 8 MiB'
     logged 'has used 80 %'
-    # A refused request leaves no session behind, which would take up more room.
-    answers 503 POST /v1/locks/t/new/k '{"ttl_ms":600000}'
-    within 20 has_one_lease
     answers 200 PUT "/v1/sessions/${session##*\"}"
     make_room
     within 20 lockrun -n --key=t/new/k -- true

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests requests that overlap with an advance of the epoch or with a restore.
+ * Tests requests that overlap with an advance of the epoch, a freeze, a restore
+ * or a failure of the store.
+ *
  * Two cores, `a` and `b`, act as the arbiters of one simulated store that, like
  * etcd, does not raise its epoch by itself. Unlike a story (tests/story), a
  * test here can delay a single answer of the store. Time passes only where a
@@ -353,6 +355,22 @@ static void a_read_without_an_answer_is_no_change_of_the_epoch(void **state)
     assert_int_equal(answer_of(acquire), HF_ANSWER_GRANTED);
 }
 
+/* The arbiter can then close the session without a write, for which a full
+ * store would have no room. */
+static void a_grant_that_the_store_rejects_counts_as_no_write(void **state)
+{
+    struct hf_request *acquire = new_acquire(&a);
+    struct hf_store_request *grant = deliver(&a, begin(&a, acquire));
+
+    (void)state;
+    assert_int_equal(acquire->out.acquire.possible_writes, 1);
+    grant->outcome = HF_OUTCOME_FAILED;
+    (void)hf_error_set(&grant->error, HF_ERR_NOSPACE, "the store is full");
+    finish(&a, grant);
+    assert_int_equal(answer_of(acquire), HF_ANSWER_FAILED);
+    assert_int_equal(acquire->out.acquire.possible_writes, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -367,6 +385,7 @@ int main(void)
         TEST(a_hand_off_that_an_advance_overtakes_is_not_reported),
         TEST(a_freeze_does_not_spoil_the_settlement_of_a_grant),
         TEST(a_read_without_an_answer_is_no_change_of_the_epoch),
+        TEST(a_grant_that_the_store_rejects_counts_as_no_write),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
