@@ -52,8 +52,8 @@ size_t dispatch_count(const struct dispatcher *dispatcher)
 /*
  * Some requests are answered from this arbiter's copy of the lock classes. Fail
  * such a request if we have lost contact with etcd, because the copy may then
- * be outdated. To answer that a class does not exist, we need contact with the
- * cluster that stores the classes. To describe or list classes, contact with
+ * be outdated. To answer that a class does not exist, we must have read the
+ * classes in the last seconds. To describe or list classes, contact with
  * any cluster is enough: outdated rules in such an answer do no harm, because
  * every grant checks the rules again.
  */
@@ -67,7 +67,7 @@ static enum hf_err check_contact(const struct dispatcher *dispatcher,
     if (hf_request_row(request)->names_class &&
         !hf_classes_find(policy_classes(dispatcher->policy),
                          request->class_name))
-        return shard_check_contact(policy_home(dispatcher->policy), now, error);
+        return policy_check_fresh(dispatcher->policy, error);
     if (request->kind != HF_REQUEST_DESCRIBE &&
         request->kind != HF_REQUEST_CLASS_LIST)
         return HF_ERR_OK;

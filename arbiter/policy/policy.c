@@ -28,6 +28,9 @@
 #include "core/record.h"
 
 #define ROUND_EVERY hf_span_ms(1000)
+/* The policy may be outdated if the last completed round began this long ago.
+ */
+#define FRESH_LIMIT hf_span_ms(3000)
 /* How long a request may stay in the queue of admission control while the
  * policy is being read from the store. This is less than QUEUE_LIMIT in
  * admission.c, because a request that has been queued for QUEUE_LIMIT is
@@ -1203,6 +1206,23 @@ bool policy_must_wait(struct policy *policy, const struct hf_exchange *exchange)
         return false;
     policy->is_round_wanted |= policy->began_at.ns < asked_at.ns;
     return true;
+}
+
+enum hf_err policy_check_fresh(const struct policy *policy,
+                               struct hf_error *error)
+{
+    struct hf_time now = policy->context->now;
+
+    if (shard_check_contact(policy_home(policy), now, error))
+        return error->code;
+    if (policy->context->is_on_etcd &&
+        (policy->last_error.code ||
+         hf_time_reached(hf_time_add(policy->checked_at, FRESH_LIMIT), now)))
+        return hf_error_set(
+            error, HF_ERR_SUSPENDED,
+            "this arbiter has not been able to read the policy "
+            "lately, so it may lack a new class; ask another one");
+    return HF_ERR_OK;
 }
 
 enum hf_err policy_require(const struct policy *policy, struct hf_error *error)

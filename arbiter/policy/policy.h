@@ -84,6 +84,10 @@ int64_t policy_ttl_max_ms(const struct policy *policy);
  * store has not been initialized, or may have lost data), or the error from
  * reading the store. */
 enum hf_err policy_require(const struct policy *policy, struct hf_error *error);
+/* Check that no other arbiter can have changed the policy unnoticed more than
+ * 3 s ago. Errors: SUSPENDED, and those of shard_check_contact. */
+enum hf_err policy_check_fresh(const struct policy *policy,
+                               struct hf_error *error);
 /* Should this request stay in the queue of admission control, because the store
  * may hold a policy that this arbiter has not read yet? A request waits for at
  * most 4 s, and a renewal never waits. */

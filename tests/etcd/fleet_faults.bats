@@ -20,6 +20,19 @@ teardown() { fleet_teardown; }
     [ "$(on web1 lockrun --class=backup -- printenv LOCK_KEY)" = site/backups/new ]
 }
 
+# The arbiter needs 8 s to conclude that it is cut off. A slow link never gets that far.
+@test "an arbiter whose policy may be outdated does not say that a new class is unknown" {
+    fleet_start cut healthy
+    cut_link cut
+    echo 'key: site/backups/new' >classes/backup.yaml
+    at healthy lockctl policy apply
+    sleep 3.1
+    at cut answers 503 GET /v1/classes/backup
+    heal_link cut
+    within 30 at cut answers 200 GET /v1/classes/backup
+    within 30 at cut answers 404 GET /v1/classes/misspelt
+}
+
 @test "the copy of a request that was stuck at another arbiter takes no key" {
     fleet_start cut healthy
     enroll web1 cut healthy
