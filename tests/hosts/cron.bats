@@ -196,7 +196,7 @@ END
         mkdir chat; printf "#!/bin/sh\njq -r .text\n" | install /dev/stdin chat/curl'
     within 60 on web1 'journalctl -t unposted | grep "exited with 9"'
     exits 0 'failed: exited with 9' web1 "PATH=~/chat:\$PATH; $digest"
-    [ "${lines[0]}" = 'web1: not run here: root in /root: ./daily --gc' ]
+    [ "${lines[0]}" = 'web1: not run here (unavailable): root in /root: ./daily --gc' ]
     [ "$(grep -c poll <<<"$output")" = 1 ]
     # Each entry is posted once, and good settings are not mentioned.
     exits 0 '' web1 "PATH=~/chat:\$PATH; $digest"
