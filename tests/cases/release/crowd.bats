@@ -5,7 +5,11 @@
 load ../../cli/lockrun
 
 setup() { lockrun_setup; }
-teardown() { lockrun_teardown; }
+# Signal only the waiters that still run. The pids of the others may have been used again.
+teardown() {
+    pids=($(jobs -pr))
+    lockrun_teardown
+}
 
 # takes_at_most SECONDS COMMAND: like within, but by the clock, and reports the time.
 takes_at_most() {
@@ -35,7 +39,6 @@ all_ran() { [ -s err ] || [ "$(wc -l <tokens)" = 2000 ]; }
             >>tokens 2>>err 3>&- &
         children+=("$!")
     done
-    pids+=("${children[@]}")
     for n in 1 2 3 4; do
         timeout 600 sh -c 'while [ -e up ]; do :; done' 3>&- &
     done
@@ -48,9 +51,8 @@ all_ran() { [ -s err ] || [ "$(wc -l <tokens)" = 2000 ]; }
     done
     [ ! -s tokens ]
 
-    touch stop
-    takes_at_most 240 all_ran
-    rm up
+    # Use a subshell, because bash forgets the status of a child if a new one gets its pid.
+    (touch stop && takes_at_most 240 all_ran && rm up)
     [ ! -s err ] || { head err; false; }
     for child in "${children[@]}"; do wait "$child"; done
     sort -n -c -u tokens
