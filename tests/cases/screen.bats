@@ -67,8 +67,11 @@ END
     shows 'status=0'
     [[ $(screen) != *hunter2* ]]
     types "clear; lockrun --key t/n/k -- python3 $D/ask.py" Enter
+    shows_not 'got 7 letters'
     shows 'secret?'
     types C-c
+    # Until the job has ended, it would read or discard what is typed.
+    shows 'ready$'
     types "echo status=\$?" Enter
     shows 'status=130'
     types "clear; stty echo; echo vi''sible" Enter
