@@ -37,11 +37,6 @@
  * get a free key from another arbiter.
  */
 #define WAIT_LIMIT (12 * SECOND)
-/*
- * A start can need many requests, such as those that find a slot. So on a slow
- * link that a client tolerates, this many round trips are added to WAIT_LIMIT.
- */
-enum { SLOW_ROUND_TRIPS = 6 };
 /* The stricter limit on a wait that applies while there is no fault at all. */
 #define WAIT_LIMIT_FAULT_FREE (3 * SECOND)
 /*
@@ -209,23 +204,10 @@ void checker_gives_up(const struct run *run, const struct hf_error *error)
                      seconds(left), error->text);
 }
 
-/* A slow client also delays those that wait behind it for the same key. */
-static void note_slow_links(struct run *run)
-{
-    const struct run *each;
-
-    TAILQ_FOREACH(each, &run->line->runs, entry)
-    {
-        run->round_trip =
-            MAX(run->round_trip, paths_tolerated_round_trip(each->host));
-    }
-}
-
 static int64_t wait_limit(const struct run *run)
 {
-    if (paths_fault_free_since() <= run->asked_at)
-        return WAIT_LIMIT_FAULT_FREE;
-    return WAIT_LIMIT + SLOW_ROUND_TRIPS * run->round_trip;
+    return paths_fault_free_since() <= run->asked_at ? WAIT_LIMIT_FAULT_FREE
+                                                     : WAIT_LIMIT;
 }
 
 /*
@@ -238,7 +220,6 @@ static void check_wait(struct run *run)
     int64_t since = MAX(MAX(run->asked_at, taken_until(run->line)),
                         paths_promised_since(run->host, MAY_REFUSE));
 
-    note_slow_links(run);
     if (run->line->abandoned_until > world.now || once_may_refuse_clock(run))
         run->waited_while_free = 0;
     if (since < world.now - HAND_OVER)

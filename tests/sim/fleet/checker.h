@@ -68,8 +68,6 @@ struct run {
     int64_t asked_at;
     /* How long the client has waited while the key was certainly free. */
     int64_t waited_while_free;
-    /* The maximum of paths_tolerated_round_trip during the wait. */
-    int64_t round_trip;
     bool is_unlocked;
     int64_t counter_read;
 };

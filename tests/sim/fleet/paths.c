@@ -11,8 +11,6 @@
 
 /* A link is healthy if its delay in each direction is at most this long. */
 #define DELAY_MAX (400 * MS)
-/* A client may stay with an arbiter that answers within this time. */
-#define HEDGE_AFTER (4 * SECOND)
 /*
  * How long an arbiter gets to recover after a change. It switches away from an
  * unresponsive member after 2 s, or after up to 8 s if etcd has been slow.
@@ -191,18 +189,4 @@ bool paths_has_working_server(void)
             return !allowances[MAY_STOP_JOBS].count;
     }
     return false;
-}
-
-int64_t paths_tolerated_round_trip(const struct host *host)
-{
-    int64_t longest = 0;
-
-    for (size_t s = 0; s < fleet.plan.server_count; s++) {
-        int64_t delay =
-            network_link(host->machine, fleet.servers[s].machine)->delay;
-
-        if (delay > DELAY_MAX && 2 * delay <= HEDGE_AFTER)
-            longest = MAX(longest, 2 * delay);
-    }
-    return longest;
 }

@@ -70,11 +70,5 @@ bool paths_has_working_server(void);
  * reach a quorum of every cluster.
  */
 bool paths_is_connected(const struct server *server);
-/*
- * Return the longest round trip from `host` to a server over a link that is too
- * slow to be healthy, but not slow enough for a client to ask another arbiter
- * (rule L2 in docs/protocol.md). Returns 0 if there is no such link.
- */
-int64_t paths_tolerated_round_trip(const struct host *host);
 
 #endif
