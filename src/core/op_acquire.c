@@ -665,7 +665,7 @@ bool hf_acquire_handle_refusal(struct hf_op *op,
         return true;
     case HF_OUTCOME_UNKNOWN:
         /* A read leaves nothing to settle. */
-        if (op->state == HF_ACQUIRE_READ)
+        if (op->state == HF_ACQUIRE_READ || op->state == HF_ACQUIRE_READ_JOB)
             hf_acquire_retry(op);
         else
             hf_acquire_settle(op);
@@ -844,25 +844,14 @@ static void handle_job_read(struct hf_op *op)
 {
     const struct hf_store_request *store = &op->txn.send.store;
 
-    switch (store->outcome) {
-    case HF_OUTCOME_COMMITTED:
-        if (hf_job_remember(op, hf_txn_record(&op->txn, 0)))
-            hf_op_fail(op, HF_ERR_NOMEM,
-                       "out of memory for the record of the job");
-        else
-            hf_acquire_next_step(op);
-        break;
-    case HF_OUTCOME_REFUSED:
-        hf_seal_forget(op->core);
-        hf_acquire_retry(op);
-        break;
-    case HF_OUTCOME_UNKNOWN:
-        hf_acquire_retry(op);
-        break;
-    case HF_OUTCOME_FAILED:
+    if (hf_acquire_handle_refusal(op, store))
+        return;
+    if (store->outcome == HF_OUTCOME_FAILED)
         hf_acquire_failed(op, store);
-        break;
-    }
+    else if (hf_job_remember(op, hf_txn_record(&op->txn, 0)))
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record of the job");
+    else
+        hf_acquire_next_step(op);
 }
 
 /* ---- settling ----------------------------------------------------------- */
