@@ -198,7 +198,7 @@ server.handle_request()' "$1" >chat 3>&- &
     program bin/logger '{ echo "$*"; cat; } >journal'
     lockctl freeze t/ --until=1h --reason=upgrade
     mails 87 '*frozen*' <<<"$line"
-    grep 'not run here (.*): .*job.sh' journal
+    grep 'not run here (frozen): .*job.sh' journal
     [ "$(wc -l <chat)" = 1 ]
     lockctl thaw t/
     mails 3 '*redirects*' <<<"$line"
