@@ -4,6 +4,12 @@
 
 enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
 
+/* An answer is slow if it takes longer than this on an open connection. */
+#define SLOW_ANSWER hf_span_ms(1000)
+/* The least time between two fan-outs. It limits the load that they add when
+ * the whole service is slow. */
+#define FAN_OUT_EVERY hf_span_ms(15000)
+
 /* Return a number from 0 to `limit` - 1, and advance *random. */
 static int64_t random_below(int64_t limit, uint64_t *random)
 {
@@ -24,6 +30,18 @@ struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random)
     return hf_span_ms(ms - random_below(ms / 2, random));
 }
 
+/* An urgent request has its own schedule of hedges, and a long poll is slow on
+ * purpose. So neither fans out. */
+static bool may_fan_out(const struct hf_endpoints *endpoints,
+                        const struct hf_retry_plan *plan, struct hf_time now)
+{
+    if (plan->is_urgent || plan->poll.ns ||
+        plan->hedge_after.ns == HF_SPAN_FOREVER.ns)
+        return false;
+    return endpoints->response_time.ns > SLOW_ANSWER.ns &&
+           endpoints->count > 1 && hf_time_reached(endpoints->fan_out_at, now);
+}
+
 void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
                     const struct hf_retry_plan *plan, struct hf_time now)
 {
@@ -31,12 +49,22 @@ void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
         .endpoints = endpoints,
         .plan = *plan,
         .first = endpoints->current,
+        .fans_out = may_fan_out(endpoints, plan, now),
         .began_at = now,
         .failed_at = HF_TIME_NEVER,
         .silent_since = HF_TIME_NEVER,
         .send_at = now,
         .give_up_at = hf_time_add(hf_time_add(now, plan->wait), plan->timeout),
     };
+    if (retry->fans_out)
+        endpoints->fan_out_at = hf_time_add(now, FAN_OUT_EVERY);
+}
+
+/* Return whether the request fans out, and has not done so completely. */
+static bool is_fan_out_pending(const struct hf_retry *retry)
+{
+    return retry->fans_out && retry->sent < retry->endpoints->count &&
+           retry->sent < HF_RETRY_SLOTS;
 }
 
 static bool has_open_attempt(const struct hf_retry *retry, size_t address)
@@ -91,6 +119,20 @@ static struct hf_span hedge_delay(const struct hf_retry *retry)
 }
 
 /*
+ * Return what becomes of the usual `delay` in a fan-out. The wait for the last
+ * answer counts toward it, but this attempt must prove to be slow too. The
+ * other hedges follow the first one at once.
+ */
+static struct hf_span fan_out_delay(const struct hf_retry *retry,
+                                    struct hf_span delay)
+{
+    if (count_silent(retry) > 1)
+        return hf_span_ms(0);
+    delay.ns -= retry->endpoints->response_time.ns;
+    return hf_span_max(delay, SLOW_ANSWER);
+}
+
+/*
  * Return when to send another attempt if the attempt that was just sent stays
  * unanswered.
  */
@@ -102,6 +144,8 @@ static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
     struct hf_span half = {plan->timeout.ns / 2};
     struct hf_span usual = {2 * retry->endpoints->latency.ns};
 
+    if (is_fan_out_pending(retry))
+        return hf_time_add(now, fan_out_delay(retry, delay));
     if (retry->sent >= retry->endpoints->count)
         delay = hf_span_max(delay, share);
     if (retry->sent > 1)
@@ -138,7 +182,8 @@ struct hf_time hf_retry_wake_at(const struct hf_retry *retry)
 
 void hf_retry_progressed(struct hf_retry *retry, struct hf_time at)
 {
-    if (retry->plan.is_urgent || at.ns <= retry->silent_since.ns)
+    if (retry->plan.is_urgent || count_silent(retry) > 1 ||
+        at.ns <= retry->silent_since.ns)
         return;
     retry->send_at =
         hf_time_add(retry->send_at, hf_time_since(at, retry->silent_since));
@@ -177,12 +222,19 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
     retry->send_at = hf_time_min(hf_time_add(retry->quiet_until, pause), last);
 }
 
-void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now)
+void hf_retry_answered(struct hf_retry *retry, size_t slot,
+                       struct hf_span response_time, struct hf_time now)
 {
+    struct hf_endpoints *endpoints = retry->endpoints;
     const struct hf_attempt *attempt = &retry->attempts[slot];
 
-    retry->endpoints->current = attempt->address % retry->endpoints->count;
-    retry->endpoints->answered_at = now;
-    if (!retry->plan.poll.ns)
-        retry->endpoints->latency = hf_time_since(now, attempt->sent_at);
+    endpoints->current = attempt->address % endpoints->count;
+    endpoints->answered_at = now;
+    if (retry->plan.poll.ns)
+        return;
+    endpoints->latency = hf_time_since(now, attempt->sent_at);
+    endpoints->response_time = response_time;
+    /* The answer came before the fan-out, so leave that to the next request. */
+    if (is_fan_out_pending(retry))
+        endpoints->fan_out_at = now;
 }

@@ -12,8 +12,12 @@
  *   dead one.
  * - The more addresses are silent, the likelier it is that the service is busy.
  *   So the delay before a hedge grows with their number, and has jitter.
- * - That delay begins again when an attempt makes progress. So a client does
- * not take its own slowness, or the sum of several short waits, for silence.
+ * - The delay before the first hedge begins again when the attempt makes
+ *   progress. So a client does not take its own slowness, or the sum of several
+ *   short waits, for silence.
+ * - A slow answer does not show whether that server or the whole service is
+ *   slow. So the next hedge goes to all other addresses at once (a fan-out),
+ *   and the fastest one gets the later requests.
  */
 #ifndef HF_BASE_RETRY_H
 #define HF_BASE_RETRY_H
@@ -37,6 +41,9 @@ struct hf_endpoints {
     struct hf_time answered_at;
     /* How long the last answer took, not counting long polls. */
     struct hf_span latency;
+    struct hf_span response_time; /* of that answer; see hf_retry_answered */
+    /* No request that begins before this time may fan out. */
+    struct hf_time fan_out_at;
 };
 
 struct hf_retry_plan {
@@ -72,8 +79,9 @@ struct hf_retry {
         size_t address;
         struct hf_time sent_at;
     } attempts[HF_RETRY_SLOTS];
-    size_t first; /* the address of the first attempt */
-    size_t sent;  /* the number of attempts so far */
+    size_t first;  /* the address of the first attempt */
+    size_t sent;   /* the number of attempts so far */
+    bool fans_out; /* a hedge goes to all addresses that were not tried yet */
     struct hf_time began_at;
     struct hf_time failed_at; /* the time of the first failure */
     /* The service has asked us not to begin a new round before this time. */
@@ -106,7 +114,7 @@ struct hf_time hf_retry_wake_at(const struct hf_retry *retry);
 
 /*
  * Report that an open attempt made progress at the time `at`. Unless the plan
- * is urgent, that postpones the next hedge. A repeated report has no effect.
+ * is urgent, that postpones the first hedge. A repeated report has no effect.
  */
 void hf_retry_progressed(struct hf_retry *retry, struct hf_time at);
 
@@ -119,9 +127,11 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
 
 /*
  * Report that the attempt in `slot` was answered, which ends the request. The
- * caller cancels the other attempts.
+ * caller cancels the other attempts. `response_time` is how long the answer
+ * took without the time for connecting. Pass 0 to prevent a fan-out.
  */
-void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now);
+void hf_retry_answered(struct hf_retry *retry, size_t slot,
+                       struct hf_span response_time, struct hf_time now);
 
 /*
  * Return the pause after `rounds` (1 or more) failed rounds. It doubles from 50

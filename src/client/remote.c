@@ -374,7 +374,6 @@ static void remote_cancel(struct hf_transport *transport,
 static void remember_answer(struct remote *remote,
                             const struct hf_request *request)
 {
-    remote->transport.latency = remote->http->endpoints.latency;
     if (request->answer != HF_ANSWER_DONE)
         return;
     if (request->kind == HF_REQUEST_DESCRIBE)
@@ -546,4 +545,22 @@ const struct hf_http_client *
 hf_remote_http(const struct hf_transport *transport)
 {
     return ((const struct remote *)transport)->http;
+}
+
+void hf_remote_use_same_arbiter(struct hf_transport *transport,
+                                struct hf_transport *other)
+{
+    const struct hf_http_client *from;
+    struct hf_http_client *to;
+
+    if (transport->ops != &remote_ops || other->ops != &remote_ops)
+        return;
+    from = remote_of(other)->http;
+    to = remote_of(transport)->http;
+    /* The two lists can differ, because each follows the arbiters by itself. */
+    for (size_t i = 0; i < to->endpoints.count; i++) {
+        if (strcmp(to->addresses[i],
+                   from->addresses[from->endpoints.current]) == 0)
+            to->endpoints.current = i;
+    }
 }

@@ -73,7 +73,6 @@ struct hf_transport {
      * yet. It is NULL for an arbiter. */
     const char *path;
     unsigned int missing_features; /* bits of enum hf_feature */
-    struct hf_span latency; /* how long the arbiter's last answer took, or 0 */
 };
 
 /* Return whether the service behind the transport has this feature. */

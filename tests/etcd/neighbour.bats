@@ -394,6 +394,25 @@ END
     within 60 bad 200 GET locks
 }
 
+@test "an answer says whether its request has waited behind others" {
+    local n lists=()
+    serve
+    answers 200 GET /v1/locks
+    lacks "$D/headers" Holdfast-Busy
+    # Two lists take all seats of their identity.
+    etcd_kill one 0 STOP
+    for n in {1..8}; do
+        curl -sv --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" \
+            "https://localhost:$port/v1/locks" &>"$D/list$n" 3>&- &
+        lists+=($!)
+    done
+    for n in {1..8}; do within 60 grep -q '> GET' "$D/list$n"; done
+    sleep 1
+    etcd_kill one 0 CONT
+    wait "${lists[@]}"
+    grep 'Holdfast-Busy: 1' "$D"/list?
+}
+
 @test "a list skips hidden keys in full pages, whatever its limit" {
     echo '{reserves: [pay/*], allow: ["unix:'"$(id -u)"'"]}' >"$D/classes/pay.yaml"
     serve

@@ -41,8 +41,8 @@ static struct world {
     int64_t now;
     int64_t ttl;
     int64_t delay; /* How long each answer takes. */
-    /* An additional delay for the answers from the first address. */
-    int64_t first_delay;
+    /* An additional delay for the answers from each address. */
+    int64_t extra_delays[3];
     /*
      * A blackout: calls that are in flight during this time are never answered.
      */
@@ -67,6 +67,12 @@ static struct hf_time now(void)
     return (struct hf_time){hf_span_ms(world.now).ns};
 }
 
+static struct hf_time read_clock(struct hf_sys *sys)
+{
+    (void)sys;
+    return now();
+}
+
 static bool is(const struct hf_http_call *call, const char *method,
                const char *path)
 {
@@ -87,8 +93,7 @@ static void net_submit(struct hf_http_client *http, struct hf_http_call *call,
     while (flight->call)
         assert_true(++flight < world.flights + CALLS_MAX);
     *flight = (struct flight){call, world.now, world.now + world.delay};
-    if (call->address == 0)
-        flight->due += world.first_delay;
+    flight->due += world.extra_delays[call->address];
     if (is(call, "POST", "/locks/") && world.now < world.free_at &&
         world.requests[call->address] > 1)
         flight->due += hf_span_to_ms_up(hf_wire_poll_span(world.ttl));
@@ -224,6 +229,7 @@ static void begin(size_t addresses, int64_t ttl)
         .renewed_at = START,
     };
     hf_sys_init_real(&world.sys);
+    world.sys.steady = read_clock;
     assert_int_equal(hf_remote_new(&world.sys, "", &world.http, &no_files,
                                    &world.transport, NULL),
                      0);
@@ -579,10 +585,128 @@ static void a_job_leaves_an_arbiter_that_is_too_slow_to_start_it(void **state)
     begin(2, 6000);
     world.delay = 2100;
     assert_int_equal(run(2200), HF_SESSION_NO_EVENT);
-    world.first_delay = world.delay;
+    world.extra_delays[0] = world.delay;
     world.delay = 1;
     world.http.endpoints.current = 0;
     assert_int_equal(run(60000), HF_SESSION_GRANTED);
+}
+
+/* These answers are too fast for a hedge, but too slow for this TTL. */
+static void a_job_with_a_short_ttl_leaves_a_slightly_slow_arbiter(void **state)
+{
+    (void)state;
+    begin(2, 2000);
+    world.extra_delays[0] = 700;
+    assert_int_equal(run(60000), HF_SESSION_GRANTED);
+}
+
+/* Send a request that must succeed, and return how long it has taken. */
+static int64_t time_request(enum hf_request_kind kind)
+{
+    struct hf_request request = {.kind = kind, .session.id = "1"};
+    int64_t began = world.now;
+
+    ask(&request);
+    assert_int_not_equal(request.answer, HF_ANSWER_FAILED);
+    hf_request_clear(&request);
+    return world.now - began;
+}
+
+static void one_slow_answer_leads_to_the_fastest_arbiter(void **state)
+{
+    (void)state;
+    for (int64_t delay = 1100; delay < 9000; delay += 100) {
+        begin(3, 60000);
+        world.extra_delays[0] = world.extra_delays[1] = delay;
+        assert_int_equal(time_request(HF_REQUEST_DESCRIBE), delay + 1);
+        assert_int_equal(time_request(HF_REQUEST_SHOW), 1001);
+        assert_int_equal(time_request(HF_REQUEST_SHOW), 1);
+    }
+}
+
+static void a_write_fans_out_when_two_waits_add_up_to_its_delay(void **state)
+{
+    (void)state;
+    begin(3, 60000);
+    world.extra_delays[0] = world.extra_delays[1] = 2500;
+    assert_int_equal(time_request(HF_REQUEST_EXPECT), 2501);
+    assert_in_range(time_request(HF_REQUEST_EXPECT), 1001, 1501);
+}
+
+static void an_unused_fan_out_is_left_to_the_next_request(void **state)
+{
+    (void)state;
+    begin(3, 60000);
+    world.extra_delays[0] = 1400;
+    assert_int_equal(time_request(HF_REQUEST_EXPECT), 1401);
+    assert_int_equal(time_request(HF_REQUEST_EXPECT), 1401);
+    assert_int_equal(world.requests[1] + world.requests[2], 0);
+    assert_int_equal(time_request(HF_REQUEST_SHOW), 1001);
+}
+
+static void a_slow_service_gets_one_fan_out_in_15_seconds(void **state)
+{
+    (void)state;
+    begin(3, 60000);
+    world.delay = 2500;
+    while (world.now < START + 60000)
+        assert_int_equal(time_request(HF_REQUEST_EXPECT), 2500);
+    assert_int_equal(world.requests[0], 24);
+    assert_int_equal(world.requests[1], 4);
+    assert_int_equal(world.requests[2], 4);
+}
+
+static void a_queued_handshake_causes_no_fan_out(void **state)
+{
+    (void)state;
+    begin(3, 60000);
+    world.delay = 2900;
+    assert_int_equal(run(2500), HF_SESSION_NO_EVENT);
+    world.flights[0].call->progressed_at = now();
+    assert_int_equal(run(60000), HF_SESSION_GRANTED);
+    assert_int_equal(world.requests[1] + world.requests[2], 0);
+}
+
+static void an_answer_that_load_has_delayed_causes_no_fan_out(void **state)
+{
+    (void)state;
+    begin(3, 60000);
+    world.delay = 2900;
+    assert_int_equal(run(2500), HF_SESSION_NO_EVENT);
+    world.flights[0].call->was_delayed = true;
+    assert_int_equal(run(60000), HF_SESSION_GRANTED);
+    assert_int_equal(world.requests[1] + world.requests[2], 0);
+}
+
+static void two_slow_handshakes_do_not_delay_the_third_attempt(void **state)
+{
+    (void)state;
+    begin(3, 60000);
+    world.faults[0] = world.faults[1] = SILENT;
+    assert_int_equal(run(8900), HF_SESSION_NO_EVENT);
+    world.flights[0].call->progressed_at = now();
+    world.flights[1].call->progressed_at = now();
+    assert_int_equal(run(3110), HF_SESSION_GRANTED);
+}
+
+static void a_second_transport_finds_the_arbiter_by_its_address(void **state)
+{
+    static const struct hf_remote_files no_files;
+    struct hf_http_client http = {.addresses = {"C", "B"},
+                                  .endpoints = {.count = 2, .current = 1}};
+    struct hf_transport *second;
+
+    (void)state;
+    hold(3, 60000);
+    http.ops = world.http.ops;
+    assert_int_equal(
+        hf_remote_new(&world.sys, "", &http, &no_files, &second, NULL), 0);
+    hf_remote_use_same_arbiter(second, world.transport);
+    assert_int_equal(http.endpoints.current, 1);
+    world.http.endpoints.current = 2;
+    hf_remote_use_same_arbiter(second, world.transport);
+    assert_int_equal(http.endpoints.current, 0);
+    second->ops->close(second);
 }
 
 static void the_backoff_doubles_and_has_jitter(void **state)
@@ -652,6 +776,15 @@ int main(void)
         cmocka_unit_test(a_401_is_tried_again_on_a_new_connection),
         cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
         cmocka_unit_test(a_job_leaves_an_arbiter_that_is_too_slow_to_start_it),
+        cmocka_unit_test(a_job_with_a_short_ttl_leaves_a_slightly_slow_arbiter),
+        cmocka_unit_test(one_slow_answer_leads_to_the_fastest_arbiter),
+        cmocka_unit_test(a_write_fans_out_when_two_waits_add_up_to_its_delay),
+        cmocka_unit_test(an_unused_fan_out_is_left_to_the_next_request),
+        cmocka_unit_test(a_slow_service_gets_one_fan_out_in_15_seconds),
+        cmocka_unit_test(a_queued_handshake_causes_no_fan_out),
+        cmocka_unit_test(an_answer_that_load_has_delayed_causes_no_fan_out),
+        cmocka_unit_test(two_slow_handshakes_do_not_delay_the_third_attempt),
+        cmocka_unit_test(a_second_transport_finds_the_arbiter_by_its_address),
         cmocka_unit_test(the_backoff_doubles_and_has_jitter),
         cmocka_unit_test(a_refusal_by_another_version_names_both),
         cmocka_unit_test(an_unknown_error_is_still_a_refusal),
