@@ -55,6 +55,7 @@ void fsm_set_time(struct fsm *fsm, struct hf_time now, struct hf_wall wall)
 void fsm_set_transport(struct fsm *fsm, struct hf_transport *transport)
 {
     fsm->transport = transport;
+    turns_share_arbiter(&fsm->turns, transport);
 }
 
 void fsm_set_rules(struct fsm *fsm, const struct hf_class *rules)

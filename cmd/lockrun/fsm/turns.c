@@ -2,11 +2,22 @@
 /* The turns that a run holds; see turns.h. */
 #include "cmd/lockrun/fsm/turns.h"
 
+#include "client/remote.h"
+
 void turns_keep(struct turns *turns, enum turn_kind kind,
                 struct hf_transport *transport, struct hf_session *session)
 {
     hf_assert(turns->of[kind].state == TURN_NONE);
     turns->of[kind] = (struct turn){TURN_HELD, transport, session};
+}
+
+void turns_share_arbiter(const struct turns *turns,
+                         struct hf_transport *transport)
+{
+    for (size_t i = 0; i < TURN_COUNT; i++) {
+        if (turns->of[i].transport)
+            hf_remote_use_same_arbiter(transport, turns->of[i].transport);
+    }
 }
 
 bool turns_has(const struct turns *turns, enum turn_kind kind)

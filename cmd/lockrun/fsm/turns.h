@@ -28,6 +28,10 @@ struct turns {
  */
 void turns_keep(struct turns *turns, enum turn_kind kind,
                 struct hf_transport *transport, struct hf_session *session);
+/* Directs a new transport to the arbiter of the newest turn, if there is one.
+ * Otherwise it might wait for a slow or dead arbiter all over again. */
+void turns_share_arbiter(const struct turns *turns,
+                         struct hf_transport *transport);
 /* Whether we hold this turn, and mean to keep it. */
 bool turns_has(const struct turns *turns, enum turn_kind kind);
 /* Renews the turns if that is due. Returns why one of them is lost, or NULL. */
