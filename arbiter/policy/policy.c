@@ -28,7 +28,7 @@
 #include "core/record.h"
 
 #define ROUND_EVERY hf_span_ms(1000)
-/* The policy may be outdated if the last completed round began this long ago.
+/* The policy may be outdated if the last successful round began this long ago.
  */
 #define FRESH_LIMIT hf_span_ms(3000)
 /* How long a request may stay in the queue of admission control while the
@@ -87,6 +87,7 @@ struct policy {
     bool is_round_wanted; /* begin the next round without waiting */
     struct hf_time began_at;
     struct hf_time checked_at; /* `began_at` of the last completed round */
+    struct hf_time read_at;    /* the same for the last round that succeeded */
     /* The error of the last periodic round that failed. (A round that handles a
      * request reports its error to that request instead.) Any successful round
      * resets the code to OK. */
@@ -628,6 +629,8 @@ static void finish_round(struct policy *policy, const struct hf_error *error)
         policy->last_error = error ? *error : (struct hf_error){0};
     policy_document_clear(&policy->next);
     policy->checked_at = policy->began_at;
+    if (!error)
+        policy->read_at = policy->began_at;
     policy->stage = POLICY_IDLE;
     policy->serving = NULL;
     if (request == &policy->reload && error)
@@ -1217,11 +1220,12 @@ enum hf_err policy_check_fresh(const struct policy *policy,
         return error->code;
     if (policy->context->is_on_etcd &&
         (policy->last_error.code ||
-         hf_time_reached(hf_time_add(policy->checked_at, FRESH_LIMIT), now)))
+         hf_time_reached(hf_time_add(policy->read_at, FRESH_LIMIT), now)))
         return hf_error_set(
             error, HF_ERR_SUSPENDED,
-            "this arbiter has not been able to read the policy "
-            "lately, so it may lack a new class; ask another one");
+            "this arbiter does not know that class, but its policy may be "
+            "outdated (%s); check the name, or ask another arbiter",
+            policy->last_error.code ? policy->last_error.text : "etcd is slow");
     return HF_ERR_OK;
 }
 

@@ -197,3 +197,20 @@ stored_revocations() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --pri
     stored_revocations | grep cert:web1
     stored part | grep 'cert:web1.*cert:web2'
 }
+
+@test "-w waits for a class while the arbiter cannot read the policy" {
+    local path=/holdfast/kv/holdfast/policy waiter
+    serve one
+    first_epoch
+    ctl put $path/part-00 '{"newer":1}'
+    ctl put $path/head '{}'
+    within 30 answers 503 GET /v1/classes/later
+    lockrun --verbose -w 5m --class=later -- true 2>waiter.err 3>&- &
+    waiter=$!
+    pids+=($waiter)
+    within 60 grep -q 'does not know that class.*trying again' waiter.err
+    ctl del --prefix $path/
+    echo 'key: t/n/later' >one.classes/later.yaml
+    within 30 lockctl policy apply
+    wait $waiter
+}

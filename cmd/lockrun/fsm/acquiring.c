@@ -402,11 +402,15 @@ static void handle_failure(struct fsm *fsm)
 }
 
 /* Whether -w covers the failure of the session. An arbiter may become reachable
- * at any moment, as when this host has just booted. */
+ * at any moment, as when this host has just booted. Until we have the rules,
+ * that includes an arbiter that answers, but cannot use its store. */
 static bool waits_for_arbiter(const struct fsm *fsm)
 {
-    return hf_session_error(fsm->session)->code == HF_ERR_UNAVAILABLE &&
-           hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) &&
+    enum hf_err err = hf_session_error(fsm->session)->code;
+    bool may_pass =
+        fsm->rules.name[0] ? err == HF_ERR_UNAVAILABLE : hf_err_is_outage(err);
+
+    return may_pass && hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) &&
            fsm->options->wait.is_given && remaining_wait_ms(fsm) > 2 * RETRY_MS;
 }
 
