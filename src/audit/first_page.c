@@ -128,6 +128,11 @@ hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
             discard(&next);
         }
     }
+    /* The caller's transport could get the next page from another arbiter,
+     * whose gaps the first page does not report. */
+    if (!err && count > 1 && !kept.opened && kept.page.out.trail.more)
+        err = hf_arbiters_open(sys, transport, hf_arbiters_current(transport),
+                               &kept.opened, error);
     *page = kept.page;
     *other = kept.opened;
     *clock_offset_ms = kept.clock_offset_ms;

@@ -325,9 +325,23 @@ static bool may_lack_runs(const struct hf_request *page)
 }
 
 /*
+ * Report what the trail of another cluster lacks before its first row and after
+ * its last. Even if it has no rows about the keys, they may have been there in
+ * those times.
+ */
+static void add_missing_ends(struct hf_spans *spans,
+                             const struct hf_trail_out *out, bool is_current)
+{
+    if (out->missing_ms)
+        hf_spans_add_gap(spans, 0, out->began_ms);
+    if (!is_current)
+        hf_spans_add_gap(spans, out->whole_ms, INT64_MAX);
+}
+
+/*
  * Read the trails of the arbiter's other etcd clusters, because the keys may
- * have moved from one of those clusters. If the query has a window, the gaps of
- * each trail arrive as rows. If the query asks for summaries of jobs
+ * have moved from one of those clusters. If the query has a window, the gaps
+ * within each trail arrive as rows. If the query asks for summaries of jobs
  * (`source->last`), this function reports the gaps in
  * `source->may_lack_runs`.
  */
@@ -338,19 +352,25 @@ static enum hf_err read_other_trails(struct reading *reading,
 {
     struct hf_source *source = reading->source;
     struct hf_request page = {.kind = HF_REQUEST_TRAIL};
+    /* For the present, the cluster that has the keys now is enough. */
+    bool has_past_window = source->spans && source->window && !source->is_now;
 
     while (hf_map_next(&clusters, page.cluster, sizeof(page.cluster))) {
+        bool is_current = false;
+
         if (strcmp(page.cluster, reading->epoch.cluster) == 0)
             continue;
         memset(&page.in, 0, sizeof(page.in));
         fill_trail_request(reading, &page);
-        if (source->last && !request_current_revision(source, &page))
-            source->may_lack_runs = true;
+        if (source->last || has_past_window)
+            is_current = request_current_revision(source, &page);
         if (hf_call(source->sys, transport, &page, error))
             return error->code;
+        is_current &= page.out.trail.is_current;
         if (source->last)
-            source->may_lack_runs |=
-                may_lack_runs(&page) || !page.out.trail.is_current;
+            source->may_lack_runs |= may_lack_runs(&page) || !is_current;
+        if (has_past_window)
+            add_missing_ends(source->spans, &page.out.trail, is_current);
         if (emit_pages(reading, transport, &page, error))
             return error->code;
     }

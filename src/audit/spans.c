@@ -79,6 +79,12 @@ static void add_gap_span(void *spans, enum hf_gap_kind kind, int64_t since_ms,
     add_span(spans, &gap);
 }
 
+void hf_spans_add_gap(struct hf_spans *spans, int64_t since_ms,
+                      int64_t until_ms)
+{
+    add_gap_span(spans, HF_GAP_MISSING, since_ms, until_ms);
+}
+
 static void finish_late_gap(struct hf_spans *spans)
 {
     const struct hf_time_range *late = &spans->late;

@@ -13,6 +13,11 @@ size_t hf_arbiters_count(const struct hf_transport *transport)
     return hf_remote_http(transport)->endpoints.count;
 }
 
+size_t hf_arbiters_current(const struct hf_transport *transport)
+{
+    return hf_remote_http(transport)->endpoints.current;
+}
+
 enum hf_err hf_arbiters_open(struct hf_sys *sys,
                              const struct hf_transport *transport, size_t index,
                              struct hf_transport **one, struct hf_error *error)

@@ -11,6 +11,9 @@
 /* Return how many arbiter addresses the transport has. This is 1 for a Unix
  * socket and for a local SQLite store. */
 size_t hf_arbiters_count(const struct hf_transport *transport);
+/* Return the index of the arbiter that has answered last. hf_arbiters_count
+ * must be more than 1. */
+size_t hf_arbiters_current(const struct hf_transport *transport);
 /*
  * Open a transport to only the arbiter with this index, which must be less than
  * hf_arbiters_count, which must be more than 1. The caller closes *one. The

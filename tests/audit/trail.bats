@@ -790,6 +790,69 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     arbiter_stop
 }
 
+# serve_tiers NAME TIERS: start an arbiter on the clusters $url_a and $url_b, and use it.
+serve_tiers() {
+    export socket=$D/$1.socket HOLDFAST_STORE=unix:$D/$1.socket
+    mkdir -p "$D/$1"
+    echo "{tiers: {$2}, clusters: {a: 'etcd:$url_a', b: 'etcd:$url_b'}}" >"$D/$1.yaml"
+    STATE_DIRECTORY=$D/$1 LD_PRELOAD=$shim SHIM_FULL=$D/$1/etcd-a.trail \
+        arbiter_run --config="$D/$1.yaml" --listen="unix:$socket" --classes="$D/classes"
+}
+
+@test "who does not say nobody if the trail of the key's old cluster is behind or begins later" {
+    local url_a url_b name during trail_a=$D/new/etcd-a.trail
+    local moved='coord: [a], entity: [b], entity_keys: [e/]'
+    cluster b
+    url_b=$etcd_urls
+    cluster a
+    url_a=$etcd_urls
+    serve_tiers old 'coord: [a]'
+    first_epoch a
+    first_epoch b
+    lockctl cluster move --yes
+    within 60 answers 200 GET /readyz
+    serve_tiers new "$moved"
+    for name in a b; do within 60 prints began_ms ask GET "/v1/trail?cluster=$name"; done
+    touch "$trail_a.hung"
+    socket=$D/old.socket take e/n/k
+    during=$(now)
+    socket=$D/old.socket release e/n/k
+    lockctl cluster move --yes
+    exits 2 'not known' lockaudit who e/n/k --at "$during"
+
+    rm "$trail_a.hung"
+    arbiter_stop
+    rm "$trail_a"*
+    ctl compact --physical "$(revision)"
+    serve_tiers new "$moved"
+    within 60 exits 1 nobody lockaudit who t/n/other
+    exits 2 'not known' lockaudit who e/n/k --at "$during"
+    within 60 eval 'exits 1 nobody lockaudit who e/n/k --at "$(now)"'
+}
+
+@test "all pages of an answer come from one arbiter" {
+    local reader status=0
+    make_certificate
+    cluster c
+    socket=$D/second on_https b
+    on_https a
+    first_epoch
+    cycles 8 1000
+    settle
+    mkfifo "$D/rows"
+    from_afar lockaudit export >"$D/rows" 3>&- &
+    reader=$!
+    pids+=($reader)
+    # The reader blocks on the full pipe, long before its last page.
+    {
+        read -r
+        arbiter_stop
+        cat >/dev/null
+    } <"$D/rows"
+    wait $reader || status=$?
+    [ $status = 69 ]
+}
+
 @test "a damaged trail is set aside, and a new one begins" {
     begin
     settle

@@ -8,6 +8,7 @@
 
 #include "client/arbiters.h"
 #include "client/call.h"
+#include "client/remote.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cron/crontab.h"
 #include "cmd/lockctl/locks/other_users.h"
@@ -88,6 +89,15 @@ size_t hf_arbiters_count(const struct hf_transport *transport)
     const struct blocking *blocking = (const struct blocking *)transport;
 
     return blocking->place.only ? 1 : fleet.plan.server_count;
+}
+
+size_t hf_arbiters_current(const struct hf_transport *transport)
+{
+    const struct blocking *blocking = (const struct blocking *)transport;
+    size_t address = hf_remote_http(blocking->remote)->endpoints.current;
+
+    return (blocking->place.host->first_server + address) %
+           fleet.plan.server_count;
 }
 
 enum hf_err hf_arbiters_open(struct hf_sys *sys,
