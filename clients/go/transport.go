@@ -25,6 +25,11 @@ const (
 	backoffFirst  = 50 * time.Millisecond
 	backoffMax    = 2 * time.Second
 	retryAfterMax = 4 * time.Second
+
+	// Once this many arbiters are silent, the remaining ones are asked at short intervals. With
+	// growing delays, the request would time out before that.
+	silentMany     = 3
+	remainingEvery = 500 * time.Millisecond
 )
 
 // A request describes an HTTP request to the arbiters. It may be sent several times, also
@@ -169,13 +174,16 @@ func (c *call) hedgeDelay() time.Duration {
 	if c.isRenewal {
 		return c.hedgeAfter
 	}
-	var delay time.Duration
+	silent := 0
 	for _, open := range c.openAt {
 		if open > 0 {
-			delay += c.hedgeAfter
+			silent++
 		}
 	}
-	return shorten(delay, 0.25)
+	if silent >= silentMany && len(c.openAt) < len(c.arbiters.all()) {
+		return remainingEvery
+	}
+	return shorten(time.Duration(silent)*c.hedgeAfter, 0.25)
 }
 
 // shorten takes a random part off d, which is at most the given fraction of it.

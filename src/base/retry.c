@@ -9,6 +9,10 @@ enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
 /* The least time between two fan-outs. It limits the load that they add when
  * the whole service is slow. */
 #define FAN_OUT_EVERY hf_span_ms(15000)
+/* Once this many addresses are silent, the remaining ones are tried at short
+ * intervals. With growing delays, the request would time out before that. */
+enum { SILENT_MANY = 3 };
+#define REMAINING_EVERY hf_span_ms(500)
 
 /* Return a number from 0 to `limit` - 1, and advance *random. */
 static int64_t random_below(int64_t limit, uint64_t *random)
@@ -113,6 +117,9 @@ static struct hf_span hedge_delay(const struct hf_retry *retry)
 
     if (retry->plan.is_urgent || delay.ns == HF_SPAN_FOREVER.ns)
         return delay;
+    if (count_silent(retry) >= SILENT_MANY &&
+        retry->sent < retry->endpoints->count)
+        return REMAINING_EVERY;
     delay.ns -= delay.ns / 1000 * random_below(250, &retry->endpoints->random);
     delay.ns *= count_silent(retry);
     return delay;

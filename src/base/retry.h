@@ -11,7 +11,8 @@
  *   and the first answer counts. So no timeout has to tell a slow server from a
  *   dead one.
  * - The more addresses are silent, the likelier it is that the service is busy.
- *   So the delay before a hedge grows with their number, and has jitter.
+ *   So the delay before a hedge grows with their number, and has jitter. But
+ *   every address gets an attempt well before the request times out.
  * - The delay before the first hedge begins again when the attempt makes
  *   progress. So a client does not take its own slowness, or the sum of several
  *   short waits, for silence.

@@ -208,6 +208,13 @@ def silent_arbiters_get_few_attempts(scene):
     assert len(scene.proxy.seen(first.kind)) <= 5
 
 
+@case("L2")
+def the_fifth_arbiter_is_asked_if_four_are_silent(scene):
+    scene.use_arbiters(5 * ARBITERS[:1])
+    scene.proxy.rule = lambda each: each.forward() if each.index == 4 else scene.proxy.silence()
+    assert scene.client(ttl=60).hold(scene.key) == scene.holder_token(scene.key)
+
+
 @case("L1")
 def a_try_without_any_arbiter_ends_as_unavailable(scene):
     scene.proxy.rule = lambda _: DROP

@@ -709,6 +709,27 @@ static void a_second_transport_finds_the_arbiter_by_its_address(void **state)
     second->ops->close(second);
 }
 
+static void every_address_is_tried_before_the_request_times_out(void **state)
+{
+    const struct hf_retry_plan plan = {.timeout = hf_span_ms(25000),
+                                       .hedge_after = hf_span_ms(4000)};
+
+    (void)state;
+    for (size_t count = 3; count <= HF_ADDRESSES_MAX; count++) {
+        struct hf_endpoints endpoints = {.count = count, .random = count};
+        struct hf_time at = {0};
+        struct hf_retry retry;
+        size_t slot;
+
+        hf_retry_begin(&retry, &endpoints, &plan, at);
+        while (retry.sent < count) {
+            at = hf_retry_wake_at(&retry);
+            assert_int_equal(hf_retry_next(&retry, at, &slot), HF_RETRY_SEND);
+        }
+        assert_in_range(at.ns / 1000000, 9000, 12000 + 500 * (count - 3));
+    }
+}
+
 static void the_backoff_doubles_and_has_jitter(void **state)
 {
     uint64_t random = 0;
@@ -785,6 +806,7 @@ int main(void)
         cmocka_unit_test(an_answer_that_load_has_delayed_causes_no_fan_out),
         cmocka_unit_test(two_slow_handshakes_do_not_delay_the_third_attempt),
         cmocka_unit_test(a_second_transport_finds_the_arbiter_by_its_address),
+        cmocka_unit_test(every_address_is_tried_before_the_request_times_out),
         cmocka_unit_test(the_backoff_doubles_and_has_jitter),
         cmocka_unit_test(a_refusal_by_another_version_names_both),
         cmocka_unit_test(an_unknown_error_is_still_a_refusal),

@@ -19,6 +19,10 @@ TIME_LIMIT = 25.0  # seconds to wait if no arbiter answers at all
 _BACKOFF_FIRST = 0.05
 _BACKOFF_MAX = 2.0
 _RETRY_AFTER_MAX = 4.0
+# Once this many arbiters are silent, the remaining ones are asked at short intervals. With growing
+# delays, the request would time out before that.
+_SILENT_MANY = 3
+_REMAINING_EVERY = 0.5
 # The program may have given the usual generator the same seed on all hosts.
 _random = random.SystemRandom()
 
@@ -114,6 +118,8 @@ class _Call:
         if self._request.is_renewal:
             return self._request.hedge_after
         silent = len(set(self._open.values()))
+        if silent >= _SILENT_MANY and len(self._causes) < len(self._arbiters.endpoints):
+            return _REMAINING_EVERY
         return silent * self._request.hedge_after * _random.uniform(0.75, 1)
 
     async def _wait(self, seconds: float) -> set[asyncio.Task[Answer]]:
