@@ -82,6 +82,9 @@ struct phrase words_of_gap(const struct hf_audit_span *gap)
     struct hf_local_time_text until =
         hf_local_time_print(hf_sum_ns(gap->until_ms, 999));
 
+    if (gap->gap == HF_GAP_OTHER_CLUSTER)
+        return words_of("another cluster lacks the history of that time; if "
+                        "the key has never moved, use --cluster");
     if (reason && !gap->since_ms)
         return words_of("%s before %s", reason, until.text);
     if (reason)

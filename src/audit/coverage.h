@@ -43,9 +43,10 @@ enum hf_gap_kind {
     HF_GAP_CLOCK,   /* The clock has jumped. */
     /* An older hold could have lasted through it without leaving a row. */
     HF_GAP_UNSEEN,
-    /* audit/spans.h adds the last two kinds. */
-    HF_GAP_BEGIN, /* A hold began at an unknown time within it. */
-    HF_GAP_LATE   /* A hold began or ended at an unconfirmed time within it. */
+    /* audit/spans.h adds the last three kinds. */
+    HF_GAP_OTHER_CLUSTER, /* Rows of another etcd cluster are missing. */
+    HF_GAP_BEGIN,         /* A hold began at an unknown time within it. */
+    HF_GAP_LATE /* A hold began or ended at an unconfirmed time within it. */
 };
 
 /*

@@ -3,6 +3,7 @@
 #include "audit/first_page.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "api/run.h"
@@ -105,6 +106,15 @@ static bool replaces(const struct answer *next, const struct answer *kept)
     return is_complete(next) || !has_right_clock(kept);
 }
 
+/* A reader also asks for the trails of the other clusters, and asks again if
+ * the clocks differ. */
+static bool may_have_next_page(const struct answer *answer)
+{
+    const struct hf_trail_out *out = &answer->page.out.trail;
+
+    return out->more || strchr(out->clusters, ',') || !has_right_clock(answer);
+}
+
 enum hf_err
 hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
                     struct hf_request *page, struct hf_transport **other,
@@ -130,7 +140,7 @@ hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
     }
     /* The caller's transport could get the next page from another arbiter,
      * whose gaps the first page does not report. */
-    if (!err && count > 1 && !kept.opened && kept.page.out.trail.more)
+    if (!err && count > 1 && !kept.opened && may_have_next_page(&kept))
         err = hf_arbiters_open(sys, transport, hf_arbiters_current(transport),
                                &kept.opened, error);
     *page = kept.page;

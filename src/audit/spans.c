@@ -82,7 +82,7 @@ static void add_gap_span(void *spans, enum hf_gap_kind kind, int64_t since_ms,
 void hf_spans_add_gap(struct hf_spans *spans, int64_t since_ms,
                       int64_t until_ms)
 {
-    add_gap_span(spans, HF_GAP_MISSING, since_ms, until_ms);
+    add_gap_span(spans, HF_GAP_OTHER_CLUSTER, since_ms, until_ms);
 }
 
 static void finish_late_gap(struct hf_spans *spans)

@@ -818,7 +818,7 @@ serve_tiers() {
     during=$(now)
     socket=$D/old.socket release e/n/k
     lockctl cluster move --yes
-    exits 2 'not known' lockaudit who e/n/k --at "$during"
+    exits 2 'another cluster lacks' lockaudit who e/n/k --at "$during"
 
     rm "$trail_a.hung"
     arbiter_stop
@@ -826,26 +826,29 @@ serve_tiers() {
     ctl compact --physical "$(revision)"
     serve_tiers new "$moved"
     within 60 exits 1 nobody lockaudit who t/n/other
-    exits 2 'not known' lockaudit who e/n/k --at "$during"
+    exits 2 'another cluster lacks' lockaudit who e/n/k --at "$during"
     within 60 eval 'exits 1 nobody lockaudit who e/n/k --at "$(now)"'
 }
 
 @test "all pages of an answer come from one arbiter" {
-    local reader status=0
+    local second reader status=0
     make_certificate
     cluster c
     socket=$D/second on_https b
+    second=$arbiter_pid
     on_https a
     first_epoch
     cycles 8 1000
     settle
     mkfifo "$D/rows"
+    kill -STOP $second # so that it cannot answer first
     from_afar lockaudit export >"$D/rows" 3>&- &
     reader=$!
     pids+=($reader)
     # The reader blocks on the full pipe, long before its last page.
     {
         read -r
+        kill -CONT $second
         arbiter_stop
         cat >/dev/null
     } <"$D/rows"
