@@ -616,6 +616,12 @@ void hf_wait_left(struct hf_op *op)
         hf_acquire_granted(op, revision);
         return;
     }
+    if (revision &&
+        hf_policy_has_outlived_epoch(op->core, acquire->session.id)) {
+        /* An advance has overtaken the answer. The client can ask again. */
+        hf_acquire_lost(op);
+        return;
+    }
     if (revision) {
         /* The key was granted, but the epoch has changed meanwhile, so we
          * cannot compute the token. The hold ends when the session does. */

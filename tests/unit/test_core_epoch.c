@@ -325,10 +325,11 @@ static void a_hand_off_that_a_freeze_overtakes_is_reported(void **state)
                      HF_ANSWER_GRANTED);
 }
 
+/* The error "sealed" would be final, although the store is open again. */
 static void a_hand_off_that_an_advance_overtakes_is_not_reported(void **state)
 {
     (void)state;
-    assert_int_equal(answer_at_the_last_moment(advance), HF_ANSWER_FAILED);
+    assert_int_equal(answer_at_the_last_moment(advance), HF_ANSWER_LOST);
 }
 
 /* A false LOST would make the client kill all other jobs of its session. */
