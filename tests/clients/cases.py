@@ -215,6 +215,22 @@ def the_fifth_arbiter_is_asked_if_four_are_silent(scene):
     assert scene.client(ttl=60).hold(scene.key) == scene.holder_token(scene.key)
 
 
+@case("L2")
+def slow_answers_of_busy_arbiters_cause_no_early_hedges(scene):
+    def answer_late(exchange):
+        exchange.is_busy = True
+        time.sleep(2.5)
+        return exchange.forward()
+
+    scene.use_arbiters(3 * ARBITERS[:1])
+    scene.proxy.rule = answer_late
+    client = scene.client(ttl=60)
+    client.hold(scene.key)
+    client.hold(scene.other_key)
+    # On a busy machine the second address may be asked. The third is due only after 9 s.
+    assert all(each.index < 2 for each in scene.proxy.seen())
+
+
 @case("L1")
 def a_try_without_any_arbiter_ends_as_unavailable(scene):
     scene.proxy.rule = lambda _: DROP
