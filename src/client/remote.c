@@ -548,14 +548,14 @@ hf_remote_http(const struct hf_transport *transport)
 }
 
 void hf_remote_use_same_arbiter(struct hf_transport *transport,
-                                struct hf_transport *other)
+                                const struct hf_transport *other)
 {
     const struct hf_http_client *from;
     struct hf_http_client *to;
 
     if (transport->ops != &remote_ops || other->ops != &remote_ops)
         return;
-    from = remote_of(other)->http;
+    from = hf_remote_http(other);
     to = remote_of(transport)->http;
     /* The two lists can differ, because each follows the arbiters by itself. */
     for (size_t i = 0; i < to->endpoints.count; i++) {

@@ -43,6 +43,6 @@ hf_remote_http(const struct hf_transport *transport);
  * that arbiter's address.
  */
 void hf_remote_use_same_arbiter(struct hf_transport *transport,
-                                struct hf_transport *other);
+                                const struct hf_transport *other);
 
 #endif
