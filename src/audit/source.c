@@ -333,9 +333,9 @@ static void add_missing_ends(struct hf_spans *spans,
                              const struct hf_trail_out *out, bool is_current)
 {
     if (out->missing_ms)
-        hf_spans_add_gap(spans, 0, out->began_ms);
+        hf_spans_add_cluster_gap(spans, 0, out->began_ms);
     if (!is_current)
-        hf_spans_add_gap(spans, out->whole_ms, INT64_MAX);
+        hf_spans_add_cluster_gap(spans, out->whole_ms, INT64_MAX);
 }
 
 /*

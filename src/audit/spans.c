@@ -79,8 +79,8 @@ static void add_gap_span(void *spans, enum hf_gap_kind kind, int64_t since_ms,
     add_span(spans, &gap);
 }
 
-void hf_spans_add_gap(struct hf_spans *spans, int64_t since_ms,
-                      int64_t until_ms)
+void hf_spans_add_cluster_gap(struct hf_spans *spans, int64_t since_ms,
+                              int64_t until_ms)
 {
     add_gap_span(spans, HF_GAP_OTHER_CLUSTER, since_ms, until_ms);
 }

@@ -89,8 +89,8 @@ enum hf_err hf_spans_add_run(struct hf_spans *spans, const struct hf_run *run,
  * Add a gap of another etcd cluster, which the rows do not show. `since_ms` may
  * be 0, and `until_ms` may be INT64_MAX. hf_spans_finish reports any error.
  */
-void hf_spans_add_gap(struct hf_spans *spans, int64_t since_ms,
-                      int64_t until_ms);
+void hf_spans_add_cluster_gap(struct hf_spans *spans, int64_t since_ms,
+                              int64_t until_ms);
 /*
  * Fill in `found`, after all rows and runs have been added. Also returns USAGE
  * if there are more than HF_SPANS_MAX spans.
