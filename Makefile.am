@@ -60,7 +60,7 @@ include src/client/local.mk
 include src/lib/local.mk
 include src/blob/local.mk
 include src/fence/local.mk
-include src/job/local.mk
+include src/process/local.mk
 include src/audit/local.mk
 include arbiter/local.mk
 include cmd/lockrun/local.mk

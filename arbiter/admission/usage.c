@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "core/job.h"
+#include "core/job/job.h"
 
 enum {
     /* The TTL that we assume for a session that has not been renewed at this

@@ -16,7 +16,7 @@
 
 #include "base/file.h"
 #include "base/words.h"
-#include "client/provider.h"
+#include "client/identity/provider.h"
 
 enum { LIMIT_S = 60 };
 

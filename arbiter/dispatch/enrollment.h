@@ -2,9 +2,9 @@
 /*
  * The arbiter's part in the requests JOIN_TOKEN_* and HOST_*. This module
  * prepares the input of such a request. The lock service then updates the
- * records of join tokens and hosts (src/core/op_enrollment.c). After that, this
- * module signs a certificate if the request needs one. This module is private
- * to arbiter/dispatch. See docs/internals/enrollment.md.
+ * records of join tokens and hosts (src/core/access/op_enrollment.c). After
+ * that, this module signs a certificate if the request needs one. This module
+ * is private to arbiter/dispatch. See docs/internals/enrollment.md.
  */
 #ifndef ARBITER_DISPATCH_ENROLLMENT_H
 #define ARBITER_DISPATCH_ENROLLMENT_H

@@ -4,9 +4,9 @@
  * classes have changed:
  *
  * 1. It writes a "stamp", which lists the changed classes, into the epoch
- *    record of every cluster (core/stamp.h). Every grant is conditional on that
- *    record, so from then on no arbiter grants a key by the old rules of those
- *    classes.
+ *    record of every cluster (core/epoch/stamp.h). Every grant is conditional
+ * on that record, so from then on no arbiter grants a key by the old rules of
+ * those classes.
  * 2. If a class will derive the lock key of a job differently, it checks that
  *    the class is not in use. The same job could otherwise run twice, under the
  *    old key and the new key. It makes the same check if a class is removed.

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/remote.h"
-#include "client/remote_open.h"
+#include "client/remote/remote.h"
+#include "client/remote/remote_open.h"
 
 enum hf_err arbiter_connect(const struct arbiter_options *options,
                             struct hf_sys *sys, struct hf_transport **transport,

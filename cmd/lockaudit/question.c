@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/utc.h"
-#include "client/command_key.h"
+#include "client/job/command_key.h"
 #include "client/open.h"
 
 static enum hf_err find_key(const char *operand, struct hf_source *source,

@@ -10,7 +10,7 @@
 #include "cli/table.h"
 #include "client/config.h"
 #include "client/open.h"
-#include "client/remote_rules.h"
+#include "client/remote/remote_rules.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/main.h"

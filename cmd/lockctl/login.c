@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "client/login.h"
+#include "client/identity/login.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/main.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/command_key.h"
+#include "client/job/command_key.h"
 #include "client/open.h"
 #include "cmd/lockctl/call.h"
 

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "api/token.h"
-#include "client/state_file.h"
+#include "client/session/state_file.h"
 #include "cmd/lockfence/frame.h"
 
 enum { HELD = 0, NOT_HELD = 1, CANNOT_TELL = 2 };

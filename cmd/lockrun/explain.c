@@ -3,7 +3,7 @@
 #include "cmd/lockrun/explain.h"
 
 #include "cmd/lockrun/options/options.h"
-#include "job/signals.h"
+#include "process/signals.h"
 
 /* Advice for the user, for each error that has some. */
 static const char *const remedies[HF_ERR_COUNT] = {

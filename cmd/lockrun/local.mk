@@ -8,7 +8,7 @@ obj_libhf_fsm_a_DEPENDENCIES = $(obj_libhf_fsm_a_LIBADD)
 bin_PROGRAMS += lockrun
 lockrun_shared = $(filter-out obj/cmd/lockrun/fsm/%,\
 	$(call objects,cmd/lockrun/*.c cmd/lockrun/*/*.c)) \
-	obj/libhf_fsm.a src/job/libhf_job.a
+	obj/libhf_fsm.a src/process/libhf_process.a
 lockrun_SOURCES =
 lockrun_LDFLAGS = $(HF_TOOL_LDFLAGS)
 

@@ -55,7 +55,7 @@ struct hf_key_words {
     const char *line_hash;
     const char *user;    /* {user}: the numeric user id */
     const char *host;    /* {host}: the host name, which may change */
-    const char *machine; /* {machine}: see client/machine.h */
+    const char *machine; /* {machine}: see client/identity/machine.h */
 };
 
 /* Check the syntax of a key template. Errors: USAGE. */

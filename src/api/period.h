@@ -3,7 +3,7 @@
  * The periods in which a job runs once: a minute, an hour, a day, a week, a
  * month, or a whole number of seconds that divides a day. A period is named by
  * its nominal length in ms. Its real length differs for a month, and on a day
- * on which the clocks change. client/period.h finds where a period begins.
+ * on which the clocks change. client/job/period.h finds where a period begins.
  */
 #ifndef HF_API_PERIOD_H
 #define HF_API_PERIOD_H

@@ -3,7 +3,8 @@
  * Counts, for each key and hour, the requests that found the key busy and did
  * not wait. Such a refusal must not cost a write to the store, so the counts
  * are kept elsewhere. An arbiter keeps them in memory. Without an arbiter, they
- * are kept in a file (client/refusals.h). No lock decision depends on them.
+ * are kept in a file (client/local/refusals.h). No lock decision depends on
+ * them.
  *
  * The table is set-associative: a key belongs to one of a fixed number of sets,
  * and a full set forgets the key whose last refusal is oldest. A set of zeros

@@ -104,8 +104,8 @@ struct hf_request_row {
      * HF_RULES_SESSION, HF_RULES_LOCK or HF_RULES_RECORD. */
     bool names_class;
     /* How a client retries if it gets no answer; the times are in
-     * client/remote.c. The first four values are for requests that do no harm
-     * if they arrive twice. */
+     * client/remote/remote.c. The first four values are for requests that do no
+     * harm if they arrive twice. */
     enum hf_retries {
         HF_RETRIES_BRIEF, /* Give up soon, because a person is waiting. */
         /* Retry long enough to outlast a restart of the arbiter, because a job
@@ -135,7 +135,7 @@ enum {
     HF_NOTE_SIZE = 201,
     HF_IDENTITY_SIZE = 256,
     HF_SECRET_SIZE = 16,
-    HF_OWNER_ID_SIZE = 16, /* see client/owner_id.h */
+    HF_OWNER_ID_SIZE = 16, /* see client/identity/owner_id.h */
     HF_PERSON_SIZE = 65,
     HF_FORCE_ID_SIZE = 9, /* 8 hex digits and a NUL */
     HF_FORCE_DIGITS_SIZE = 7,
@@ -193,7 +193,8 @@ struct hf_job_run {
     /* The run need not end to succeed; see HF_SERVICE_HEALTHY_MS. */
     bool is_service;
     /* Set by the service if `may_repeat` is: a keyed hash of the client's
-     * identity and owner id (client/owner_id.h). 0 matches no owner. */
+     * identity and owner id (client/identity/owner_id.h). 0 matches no owner.
+     */
     uint64_t owner;
 };
 
@@ -445,10 +446,10 @@ enum hf_event_kind {
     /* A force-release was approved, and has deleted the hold. */
     HF_EVENT_FORCED,
     HF_EVENT_NOT_STARTED, /* A job has failed before it asked for the key. */
-    /* The remaining kinds are actions of operators (core/action.h). The event's
-     * `force` says who acted and why. FROZEN and THAWED mean that grants below
-     * a key prefix were blocked and allowed again; the event's key is that
-     * prefix. */
+    /* The remaining kinds are actions of operators (core/admin/action.h). The
+     * event's `force` says who acted and why. FROZEN and THAWED mean that
+     * grants below a key prefix were blocked and allowed again; the event's key
+     * is that prefix. */
     HF_EVENT_FROZEN,
     HF_EVENT_THAWED,
     /* The policy was changed, or a host was enrolled or revoked. The event has
@@ -551,8 +552,8 @@ struct hf_open_out {
     bool local; /* the store is on this machine */
     /* The path of the lease's state file, from which the job can read its
      * deadline, or NULL. A local store creates the file (store/store.h); with
-     * an arbiter, the client does (client/remote.c). The request owns the
-     * string. */
+     * an arbiter, the client does (client/remote/remote.c). The request owns
+     * the string. */
     const char *state_path;
     /* A descriptor of that file, or -1. The store owns it. */
     int state_fd;
@@ -568,7 +569,7 @@ struct hf_close_in {
     /* The client may meanwhile have repeated its ACQUIRE at another arbiter,
      * which then "adopts" the session: it gives the session and its grant to
      * the client. With this option, an adopted session is not closed. See
-     * core/op_session.c. */
+     * core/lock/op_session.c. */
     bool unless_adopted;
 };
 
@@ -615,7 +616,8 @@ struct hf_acquire_in {
      * of the request, in ms since 1970. */
     int64_t clock_ms;
     /* For a run with `may_repeat`: a random id of this user on this machine
-     * (client/owner_id.h). If it is all zeros, nobody can repeat the run. */
+     * (client/identity/owner_id.h). If it is all zeros, nobody can repeat the
+     * run. */
     uint8_t owner_id[HF_OWNER_ID_SIZE];
     /* If not 0, the `digest` of the class as the client has read it. If the
      * class has changed since, the request fails with OUTDATED. */
@@ -704,7 +706,7 @@ struct hf_list_in {
     /* The cursor where the previous page ended; "" for the first page. */
     char after[HF_CURSOR_SIZE];
     bool all;   /* Ask client/call.h to fetch all pages. Not on the wire. */
-    bool ended; /* List the last runs (core/job.h) instead of the holds. */
+    bool ended; /* List the last runs (core/job/job.h) instead of the holds. */
     /* If not 0, list the keys that were refused within this many ms
      * (api/refusals.h) instead of the holds. Each entry has the count in
      * `refused`, and the time of the last refusal in who.since_wall_ms. */
@@ -891,7 +893,7 @@ struct hf_forget_in {
     bool evicts;
 };
 
-/* How a job is doing, the worst first; hf_job_state_of in core/job_status.h
+/* How a job is doing, the worst first; hf_job_state_of in core/job/job_status.h
  * decides. */
 enum hf_job_state {
     HF_JOB_FAILED,
@@ -976,8 +978,8 @@ struct hf_job_output {
 };
 
 /*
- * The records of jobs on their way to another cluster (core/op_job_move.c). A
- * list has at most HF_JOB_COPIES_MAX, and fits into one request.
+ * The records of jobs on their way to another cluster (core/job/op_job_move.c).
+ * A list has at most HF_JOB_COPIES_MAX, and fits into one request.
  */
 enum { HF_JOB_RECORD_SIZE = HF_STORE_VALUE_BYTES_MAX, HF_JOB_COPIES_MAX = 15 };
 struct hf_job_copy {

@@ -7,8 +7,8 @@
 #include <sys/param.h>
 
 #include "api/run.h"
-#include "client/arbiters.h"
 #include "client/call.h"
+#include "client/remote/arbiters.h"
 
 struct answer {
     struct hf_request page;

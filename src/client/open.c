@@ -8,10 +8,10 @@
 
 #include "base/words.h"
 #include "client/config.h"
-#include "client/https.h"
-#include "client/local.h"
-#include "client/remote.h"
-#include "client/remote_open.h"
+#include "client/local/local.h"
+#include "client/remote/https.h"
+#include "client/remote/remote.h"
+#include "client/remote/remote_open.h"
 
 struct hf_store_name hf_store_name(const char *given)
 {

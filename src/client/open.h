@@ -48,10 +48,11 @@ struct hf_store_name hf_store_name(const char *given);
  * be read. */
 bool hf_store_is_remote(struct hf_sys *sys, const char *given);
 /*
- * For an https store, hf_open may exec another program (see client/https.h).
- * This function does that exec early. A tool calls it first, so that the exec
- * happens before the tool has changed signals or descriptors, slept, or read
- * input. Errors are ignored here, and reported later by hf_open.
+ * For an https store, hf_open may exec another program (see
+ * client/remote/https.h). This function does that exec early. A tool calls it
+ * first, so that the exec happens before the tool has changed signals or
+ * descriptors, slept, or read input. Errors are ignored here, and reported
+ * later by hf_open.
  */
 void hf_open_prepare(struct hf_sys *sys, const char *given);
 

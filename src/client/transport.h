@@ -3,8 +3,8 @@
  * A transport carries requests to a lock service, which is either in this
  * process or in an arbiter. client/open.h opens a transport. Its functions work
  * like those of a store (store/store.h), and api/request.h says who owns a
- * request. Transports are used by client/session.c, and through client/call.h
- * by tools that need no session.
+ * request. Transports are used by client/session/session.c, and through
+ * client/call.h by tools that need no session.
  */
 #ifndef HF_CLIENT_TRANSPORT_H
 #define HF_CLIENT_TRANSPORT_H

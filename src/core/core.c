@@ -15,15 +15,15 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "core/freeze.h"
+#include "core/access/policy.h"
+#include "core/access/quota.h"
+#include "core/admin/freeze.h"
+#include "core/epoch/seal.h"
+#include "core/lock/wait.h"
+#include "core/lock/wait_queues.h"
 #include "core/memo.h"
 #include "core/op.h"
-#include "core/policy.h"
-#include "core/quota.h"
-#include "core/seal.h"
 #include "core/trace.h"
-#include "core/wait.h"
-#include "core/wait_queues.h"
 
 static const struct hf_op_kind *const kinds[] = {
 #define HF_REQUEST(name, op, ...) &hf_op_##op,

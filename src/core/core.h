@@ -24,7 +24,7 @@
 #include "base/err.h"
 #include "base/siphash.h"
 #include "base/time.h"
-#include "core/stamp.h"
+#include "core/epoch/stamp.h"
 #include "store/store.h"
 
 struct hf_core;
@@ -69,7 +69,7 @@ struct hf_core_classes {
     size_t count;
     /* The next two members are set only in an arbiter. */
     /* The timestamp that identifies the version of the policy from which these
-     * classes come; see core/stamp.h. */
+     * classes come; see core/epoch/stamp.h. */
     int64_t at_ms;
     /* The longest TTL that this policy or an earlier one has allowed. */
     int64_t ttl_max_ms;
@@ -138,7 +138,7 @@ const char *hf_core_trace(struct hf_core *core);
 
 /*
  * Return the policy stamp that the core last read from the store. The stamp
- * names the newest version of the lock classes; see core/stamp.h.
+ * names the newest version of the lock classes; see core/epoch/stamp.h.
  */
 struct hf_stamp hf_core_stamp(const struct hf_core *core);
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/acquire.h"
+#include "core/lock/acquire.h"
 #include "core/memo.h"
 
 /*

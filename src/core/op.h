@@ -20,16 +20,16 @@
 #define HF_CORE_OP_H
 
 #include "base/timers.h"
+#include "core/access/quota.h"
 #include "core/core.h"
-#include "core/job_index.h"
-#include "core/job_store.h"
-#include "core/lost_share.h"
+#include "core/epoch/seal.h"
+#include "core/job/job_index.h"
+#include "core/job/job_store.h"
+#include "core/job/lost_share.h"
+#include "core/lock/wait_queues.h"
 #include "core/memo.h"
-#include "core/quota.h"
 #include "core/record.h"
-#include "core/seal.h"
 #include "core/txn.h"
-#include "core/wait_queues.h"
 
 struct hf_core;
 struct hf_op;
@@ -42,8 +42,8 @@ struct hf_op_kind {
      * because each newly touched memory page makes a grant slower. */
     size_t size;
     size_t unset;
-    /* Start the operation. If it had to wait for the epoch (core/seal.h), this
-     * is called again when the epoch is known. */
+    /* Start the operation. If it had to wait for the epoch (core/epoch/seal.h),
+     * this is called again when the epoch is known. */
     void (*start)(struct hf_op *op);
     /* Handle the store's answer. If the store has not answered in time, the
      * outcome is UNKNOWN. */
@@ -81,7 +81,7 @@ extern const struct hf_op_kind hf_op_seal;
  */
 enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 
-/* The number of records that one sweep examines (core/job_sweep.h). */
+/* The number of records that one sweep examines (core/job/job_sweep.h). */
 enum { HF_JOBS_SWEPT = HF_JOB_COPIES_MAX };
 
 /* A release passes the key to at most this many shared waiters. */
@@ -95,7 +95,7 @@ enum { HF_HANDOFF_MAX = 6 };
  */
 enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
 
-/* The state of an ACQUIRE; see core/acquire.h. */
+/* The state of an ACQUIRE; see core/lock/acquire.h. */
 struct hf_acquire {
     struct hf_waiter *waiter; /* NULL until the client has to wait */
     struct hf_session_ref session;

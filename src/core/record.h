@@ -7,14 +7,14 @@
  *
  *   epoch              epoch, store id, who advanced it and why
  *   map                which keys this cluster serves, if there are several
- *   freezes            where nothing is granted, see core/freeze.h
+ *   freezes            where nothing is granted, see core/admin/freeze.h
  *   policy/...         classes, persons and revocations; see arbiter/policy
- *   action             the last action of an operator, see core/action.h
+ *   action             the last action of an operator, see core/admin/action.h
  *   session/ID         identity, user, host, start            (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)
  *   wait/KEY//GRANT    a waiter; ordered by creation revision (waiter's lease)
- *   job/KEY            the runs of a job, see core/job.h
+ *   job/KEY            the runs of a job, see core/job/job.h
  */
 #ifndef HF_CORE_RECORD_H
 #define HF_CORE_RECORD_H
@@ -22,7 +22,7 @@
 #include "api/request.h"
 #include "base/buf.h"
 #include "base/field.h"
-#include "core/stamp.h"
+#include "core/epoch/stamp.h"
 
 #define HF_PATH_ROOT "holdfast/"
 #define HF_PATH_MAP HF_PATH_ROOT "map"

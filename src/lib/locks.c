@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/pool.h"
-#include "client/session.h"
+#include "client/session/pool.h"
+#include "client/session/session.h"
 
 enum { LATE_LOSSES_MAX = 5 };
 #define RETRY_PAUSE hf_span_ms(1000)

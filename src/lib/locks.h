@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The locks of one holdfast_session. Each lock owns a client session
- * (client/session.h), which does all the work with the arbiter. This module
- * turns the session's events into a state that the program can ask for, and
- * decides whether to begin a failed acquisition again.
+ * (client/session/session.h), which does all the work with the arbiter. This
+ * module turns the session's events into a state that the program can ask for,
+ * and decides whether to begin a failed acquisition again.
  *
  * Only one thread may use this module. That thread calls hf_locks_run after
  * each acquire or release, when the descriptor of the transport is readable,

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Replaces client/local.c in the library, which therefore always needs an
+ * Replaces client/local/local.c in the library, which therefore always needs an
  * arbiter. The embedded SQLite store uses SIGALRM and configures SQLite for the
  * whole process, and a library must do neither.
  */
-#include "client/local.h"
+#include "client/local/local.h"
 
 enum hf_err hf_local_open(struct hf_sys *sys,
                           const struct hf_open_options *options,

@@ -63,7 +63,7 @@ bool hf_service_has_session(const struct hf_service *service,
 
 /* Return the policy stamp that the core has last read from the store. The stamp
  * is a notice that "lockctl policy apply" has changed some lock classes, or is
- * about to; see core/stamp.h. */
+ * about to; see core/epoch/stamp.h. */
 struct hf_stamp hf_service_stamp(const struct hf_service *service);
 
 /*

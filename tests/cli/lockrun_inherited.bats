@@ -164,7 +164,7 @@ END
     make -s -j3 $style all >out.held
     # The job gets only two additional descriptors: the session file, and the pipe by
     # which lockrun tells leftover processes from daemons (the "marker" of
-    # src/job/daemons.h).
+    # src/process/daemons.h).
     [ "$(head -n 1 out.held)" = "$(head -n 1 out.plain)" ]
     [ -z "$(comm -23 <(sort out.plain) <(sort out.held))" ]
     [ "$(comm -13 <(sort out.plain) <(sort out.held) | wc -l)" = 2 ]

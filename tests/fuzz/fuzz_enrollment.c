@@ -19,7 +19,7 @@
 
 #include "arbiter/net/tls_ca.h"
 #include "arbiter/net/tls_name.h"
-#include "client/enroll_ca.h"
+#include "client/identity/enroll_ca.h"
 #include "tests/fuzz/fuzz.h"
 
 static void read_join_token(const char *text, const char *chain)

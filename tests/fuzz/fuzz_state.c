@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/state_file.h"
+#include "client/session/state_file.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/memory.h"
 

@@ -24,7 +24,7 @@ $(fuzz_programs): %: obj/%.o $(filter %.o,$(FUZZ_MAIN)) obj/tests/fuzz/fuzz.o \
 tests/fuzz/fuzz_archive tests/fuzz/fuzz_settings: src/blob/libhf_blob.a
 tests/fuzz/fuzz_arguments: $(call objects,cmd/lockctl/options.c cmd/lockfence/options.c \
 	cmd/lockrun/messages/mailed.c cmd/lockrun/options/options.c)
-tests/fuzz/fuzz_enrollment: obj/src/client/enroll_ca.o
+tests/fuzz/fuzz_enrollment: obj/src/client/identity/enroll_ca.o
 tests/fuzz/fuzz_jwt tests/fuzz/fuzz_key_set: obj/arbiter/daemon/jwt.o
 tests/fuzz/fuzz_mark: $(call objects,src/fence/file*.c src/fence/rule.c)
 tests/fuzz/fuzz_rows: tests/sim/store/libhf_sim.a

@@ -11,11 +11,12 @@
 #ifndef HF_TESTS_SIM_CLIENT_H
 #define HF_TESTS_SIM_CLIENT_H
 
-#include "client/session.h"
+#include "client/session/session.h"
 #include "service/service.h"
 #include "tests/sim/run.h"
 
-/* A transport to a service in the same process, like that of client/local.c. */
+/* A transport to a service in the same process, like that of
+ * client/local/local.c. */
 struct sim_transport {
     struct hf_transport transport; /* Must be the first member. */
     struct hf_service *service;

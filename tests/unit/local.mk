@@ -143,7 +143,7 @@ tests_unit_opts_print_SOURCES = tests/unit/opts_print.c \
 	tests/unit/opts_tools.c tests/unit/opts_tools.h
 tests_unit_opts_print_LDADD = $(HF_BASE_LIBS)
 tests_unit_test_lockrun_daemons_SOURCES = tests/unit/test_lockrun_daemons.c \
-	src/job/daemons.c src/job/pids.c src/job/proc.c
+	src/process/daemons.c src/process/pids.c src/process/proc.c
 tests_unit_test_lockrun_daemons_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockrun_events_SOURCES = tests/unit/test_lockrun_events.c \
 	cmd/lockrun/messages/event.c cmd/lockrun/messages/write_line.c
@@ -154,13 +154,13 @@ tests_unit_test_lockrun_options_SOURCES = tests/unit/test_lockrun_options.c \
 	cmd/lockrun/messages/mailed.c cmd/lockrun/options/options.c
 tests_unit_test_lockrun_options_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_tree_SOURCES = tests/unit/test_lockrun_tree.c \
-	src/job/cgroup.c src/job/pids.c src/job/tree.c
+	src/process/cgroup.c src/process/pids.c src/process/tree.c
 tests_unit_test_lockrun_tree_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockrun_tree_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=hf_pidfd_open,--wrap=hf_pidfd_signal
 tests_unit_test_lockrun_words_SOURCES = tests/unit/test_lockrun_words.c \
-	cmd/lockrun/process/environment.c src/job/socket_activation.c src/job/pids.c \
-	src/job/program.c
+	cmd/lockrun/process/environment.c src/process/socket_activation.c src/process/pids.c \
+	src/process/program.c
 tests_unit_test_lockrun_words_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_words_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_net_http_LDADD = $(HF_UNIT_LIBS) $(HF_HTTP_LIBS)

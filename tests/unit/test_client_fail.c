@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "client/open.h"
-#include "client/session.h"
-#include "client/state_file.h"
+#include "client/session/session.h"
+#include "client/session/state_file.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/nth_malloc.h"

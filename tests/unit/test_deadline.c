@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests client/deadline.h: when a holder renews, and when it stops its job. */
-#include "client/deadline.h"
+/* Tests client/session/deadline.h: when a holder renews, and when it stops its
+ * job. */
+#include "client/session/deadline.h"
 
 #include "tests/lib/cmocka_all.h"
 

@@ -3,7 +3,7 @@
  * Tests which of the errors in err.def allow a job to run without its lock if
  * the job's class has the setting "quorum_loss: open".
  */
-#include "client/fail_open.h"
+#include "client/session/fail_open.h"
 #include "tests/lib/cmocka_all.h"
 
 static void only_the_absence_of_an_answer_opens_a_class(void **state)

@@ -9,8 +9,8 @@
 #include <sys/param.h>
 
 #include "api/wire.h"
-#include "client/remote.h"
-#include "client/session.h"
+#include "client/remote/remote.h"
+#include "client/session/session.h"
 #include "tests/lib/cmocka_all.h"
 
 enum { START = 1000000, CALLS_MAX = 32, NEVER = 2000000000 };

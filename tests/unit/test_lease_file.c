@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests a race in client/lease_file.h. A lockrun creates its lease file, and
- * then locks it. In between, another lockrun may mistake the file for a stale
- * one and remove it. The first lockrun must still end up with a lease file that
- * exists and is locked.
+ * Tests a race in client/session/lease_file.h. A lockrun creates its lease
+ * file, and then locks it. In between, another lockrun may mistake the file for
+ * a stale one and remove it. The first lockrun must still end up with a lease
+ * file that exists and is locked.
  */
-#include "client/lease_file.h"
+#include "client/session/lease_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,7 +3,7 @@
  * Tests the local transport, which runs the lock service inside the client's
  * own process. The store is simulated.
  */
-#include "client/local_transport.h"
+#include "client/local/local_transport.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests daemons_only (job/daemons.h), which tells whether all running processes
- * of a job are daemons. A process that is not a daemon is called a worker. The
- * function lists the processes of the job twice, and the tests let processes
- * start or exit between the two lists. The processes are real. The lists come
- * from a replacement for src/job/tree.c, so that each test can choose the
- * moment of the change.
+ * Tests daemons_only (process/daemons.h), which tells whether all running
+ * processes of a job are daemons. A process that is not a daemon is called a
+ * worker. The function lists the processes of the job twice, and the tests let
+ * processes start or exit between the two lists. The processes are real. The
+ * lists come from a replacement for src/process/tree.c, so that each test can
+ * choose the moment of the change.
  */
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "job/daemons.h"
+#include "process/daemons.h"
 #include "tests/lib/cmocka_all.h"
 
 static struct pids job;

@@ -2,10 +2,10 @@
 /*
  * Tests that lockrun never signals an unrelated process. A pid that was read
  * from /proc may have been reused by the time it is signalled. The tests run
- * job/tree.c on real processes, but with a simulated /proc that still lists
+ * process/tree.c on real processes, but with a simulated /proc that still lists
  * such a pid as part of the job.
  */
-#include "job/tree.h"
+#include "process/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/proc.h"
-#include "job/proc.h"
+#include "process/proc.h"
 #include "tests/lib/cmocka_all.h"
 
 int __wrap_hf_pidfd_open(pid_t pid);

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "cmd/lockrun/process/environment.h"
-#include "job/pids.h"
-#include "job/program.h"
-#include "job/spawn.h"
+#include "process/pids.h"
+#include "process/program.h"
+#include "process/spawn.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/nth_malloc.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "client/local_transport.h"
+#include "client/local/local_transport.h"
 #include "tests/unit/owner_lab.h"
 
 #define KEY "t/n/k"

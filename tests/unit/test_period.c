@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests where periods begin (client/period.h). */
+/* Tests where periods begin (client/job/period.h). */
 #include <stdlib.h>
 #include <time.h>
 
-#include "client/period.h"
+#include "client/job/period.h"
 #include "tests/lib/cmocka_all.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"

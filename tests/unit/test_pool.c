@@ -4,13 +4,13 @@
  * arbiter with two clusters. Keys are acquired, abandoned and released at
  * random, while requests fail, and answers are reordered or lost.
  */
-#include "client/pool.h"
+#include "client/session/pool.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/session.h"
+#include "client/session/session.h"
 #include "tests/lib/cmocka_all.h"
 
 enum { KEYS = 6, SEEDS = 200, STEPS = 2000, TTL_MS = 6000 };

@@ -3,7 +3,7 @@
  * Tests the client's session over a scripted transport: which requests it sends
  * and when, and which events it reports to its caller.
  */
-#include "client/session.h"
+#include "client/session/session.h"
 
 #include <string.h>
 

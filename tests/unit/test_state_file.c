@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests client/state_file.h: the file in which lockrun tells its job whether
- * the lock is still held.
+ * Tests client/session/state_file.h: the file in which lockrun tells its job
+ * whether the lock is still held.
  */
-#include "client/state_file.h"
+#include "client/session/state_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/lock/wait_queues.h"
 #include "core/op.h"
-#include "core/wait_queues.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/nth_malloc.h"
 

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/access/policy.h"
 #include "core/op.h"
-#include "core/policy.h"
 #include "tests/lib/cmocka_all.h"
 
 /* The class, key and mode of a request, which may violate a rule. */

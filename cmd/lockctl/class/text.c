@@ -65,7 +65,8 @@ void class_add_value(struct table *table, const struct hf_class *class,
  */
 enum { COMMITS_PER_JOB = 2, COMMITS_PER_WAIT = 2, COMMITS_PER_LOSING_TRY = 0 };
 
-/* A session is renewed after each third of its TTL (client/deadline.h). */
+/* A session is renewed after each third of its TTL (client/session/deadline.h).
+ */
 static struct hf_span renewal_every(int64_t ttl_ms)
 {
     return (struct hf_span){hf_span_ms(ttl_ms).ns / 3};

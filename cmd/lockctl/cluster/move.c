@@ -23,7 +23,7 @@
 #include <unistd.h>
 
 #include "base/siphash.h"
-#include "client/job_move.h"
+#include "client/job/job_move.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/witness.h"

@@ -10,7 +10,7 @@
 
 #include "base/array.h"
 #include "base/words.h"
-#include "client/command_key.h"
+#include "client/job/command_key.h"
 #include "cmd/lockctl/cron/crontab.h"
 
 struct line_hash {

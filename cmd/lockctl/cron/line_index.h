@@ -8,7 +8,7 @@
 #define LOCKCTL_CRON_LINE_INDEX_H
 
 #include "api/request.h"
-#include "client/machine.h"
+#include "client/identity/machine.h"
 
 /* This machine's lines below SHELL=lockrun. Initialize it to zero. */
 struct line_index {

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/utc.h"
-#include "client/enroll.h"
+#include "client/identity/enroll.h"
 #include "cmd/lockctl/hosts/shared_jobs.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/main.h"

@@ -20,8 +20,8 @@
 #include <unistd.h>
 
 #include "base/escape.h"
+#include "client/local/user_store.h"
 #include "client/open.h"
-#include "client/user_store.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/main.h"
 

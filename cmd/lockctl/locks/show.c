@@ -19,7 +19,7 @@
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cli/user.h"
-#include "client/deadline.h"
+#include "client/session/deadline.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/freeze.h"

@@ -2,7 +2,7 @@
 /*
  * `lockctl jobs` shows how each job is doing, problems first, and `lockctl
  * forget` retires a job. The service decides the state of a job
- * (core/job_status.h). The history only adds the counts of past runs.
+ * (core/job/job_status.h). The history only adds the counts of past runs.
  */
 #include "cmd/lockctl/report/jobs.h"
 

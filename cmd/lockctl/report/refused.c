@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "client/arbiters.h"
-#include "client/refusals.h"
+#include "client/local/refusals.h"
+#include "client/remote/arbiters.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/main.h"

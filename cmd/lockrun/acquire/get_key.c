@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "client/call.h"
-#include "client/refusals.h"
+#include "client/local/refusals.h"
 #include "cmd/lockrun/acquire/nested.h"
 #include "cmd/lockrun/holder/busy.h"
 #include "cmd/lockrun/holder/naming.h"
@@ -182,8 +182,8 @@ void run_report_signal(struct run *run)
 
 /*
  * Called when the key was refused. If the holder's lockrun has just been
- * killed, its guardian process (job/guardian.h) is ending the job, and the key
- * may be free in a moment. A refusal would then name a holder that is gone
+ * killed, its guardian process (process/guardian.h) is ending the job, and the
+ * key may be free in a moment. A refusal would then name a holder that is gone
  * before anybody reads the message. So in that case we wait for up to
  * DYING_WAIT.
  */

@@ -3,7 +3,7 @@
  * unlocked.h. */
 #include "cmd/lockrun/acquire/unlocked.h"
 
-#include "client/remote_rules.h"
+#include "client/remote/remote_rules.h"
 #include "cmd/lockrun/run/run.h"
 #include "cmd/lockrun/run/run_event.h"
 

@@ -65,7 +65,7 @@ void run_pause(struct run *run)
      * Reap the children that have exited. These are our helper processes
      * and, if lockrun is pid 1 of a container, all orphans. The helper for
      * --output-on-failure needs __WALL and sends no SIGCHLD
-     * (job/clone_child.h), so it is usually reaped only at the end of the
+     * (process/clone_child.h), so it is usually reaped only at the end of the
      * pause.
      */
     tree_reap_children();

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "client/fail_open.h"
+#include "client/session/fail_open.h"
 #include "cmd/lockrun/fsm/steps.h"
 #include "cmd/lockrun/options/limits.h"
 

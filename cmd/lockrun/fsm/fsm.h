@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/session.h"
+#include "client/session/session.h"
 #include "cmd/lockrun/fsm/action.h"
 #include "cmd/lockrun/fsm/outcome.h"
 #include "cmd/lockrun/fsm/slots.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The phases from STARTING to RELEASING, in which the job has its key. */
-#include "client/fail_open.h"
+#include "client/session/fail_open.h"
 #include "cmd/lockrun/fsm/steps.h"
 #include "cmd/lockrun/options/limits.h"
 

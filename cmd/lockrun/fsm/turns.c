@@ -2,7 +2,7 @@
 /* The turns that a run holds; see turns.h. */
 #include "cmd/lockrun/fsm/turns.h"
 
-#include "client/remote.h"
+#include "client/remote/remote.h"
 
 void turns_keep(struct turns *turns, enum turn_kind kind,
                 struct hf_transport *transport, struct hf_session *session)

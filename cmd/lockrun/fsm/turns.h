@@ -4,7 +4,7 @@
 #ifndef LOCKRUN_TURNS_H
 #define LOCKRUN_TURNS_H
 
-#include "client/session.h"
+#include "client/session/session.h"
 
 /* The two kinds of turn (the right to be next to take a slot), in the order in
  * which a job acquires them: first among the jobs of this host, then among all

@@ -14,7 +14,7 @@
 #include "cli/date.h"
 #include "cli/user.h"
 #include "client/call.h"
-#include "job/proc.h"
+#include "process/proc.h"
 
 static const char *const relations[] = {
     [HF_HOLD] = "is held by",

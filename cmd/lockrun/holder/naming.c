@@ -11,8 +11,8 @@
 
 #include "base/utf8.h"
 #include "cli/shell_line.h"
-#include "client/command_key.h"
-#include "client/machine.h"
+#include "client/identity/machine.h"
+#include "client/job/command_key.h"
 #include "cmd/lockrun/holder/busy.h"
 
 static void read_host(char host[HF_HOST_SIZE])

@@ -8,7 +8,7 @@
 
 #include "api/request.h"
 #include "cmd/lockrun/options/options.h"
-#include "job/program.h"
+#include "process/program.h"
 
 /*
  * Puts the run's key into `key`: that of --key, or else the expansion of the

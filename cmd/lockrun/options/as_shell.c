@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "cli/shell_words.h"
-#include "client/command_key.h"
+#include "client/job/command_key.h"
 #include "cmd/lockrun/options/options.h"
-#include "job/program.h"
+#include "process/program.h"
 
 /* Whether `shell` is lockrun, also under the name by which we were called. */
 static bool is_lockrun(const char *shell, const char *called_as)

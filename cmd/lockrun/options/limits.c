@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/duration.h"
-#include "client/deadline.h"
+#include "client/session/deadline.h"
 #include "cmd/lockrun/options/once.h"
 
 /* Checks that the duration of an option, if it was given, is between `least_ms`

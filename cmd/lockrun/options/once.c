@@ -7,7 +7,7 @@
 
 #include "base/words.h"
 #include "cli/date.h"
-#include "client/period.h"
+#include "client/job/period.h"
 
 /* Returns the period that the option or the class names, HF_PERIOD_OFF, or 0.
  */

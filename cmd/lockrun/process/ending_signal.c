@@ -2,7 +2,7 @@
 /* Signals before and after the job; see ending_signal.h. */
 #include "cmd/lockrun/process/ending_signal.h"
 
-#include "job/tree.h"
+#include "process/tree.h"
 
 int take_ending_signal(struct signals *signals)
 {

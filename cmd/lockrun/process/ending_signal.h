@@ -3,7 +3,7 @@
 #ifndef LOCKRUN_ENDING_SIGNAL_H
 #define LOCKRUN_ENDING_SIGNAL_H
 
-#include "job/signals.h"
+#include "process/signals.h"
 
 /*
  * Reads the signals that have arrived. Returns the first whose default action

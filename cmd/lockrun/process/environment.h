@@ -4,7 +4,7 @@
  * --on-doubt or --on-failure). It is the environment of lockrun's caller,
  * except that the LOCK_* variables of this run replace any that were there. A
  * hook gets further LOCK_* variables that say what happened. For the job,
- * job/socket_activation.h later replaces lockrun's pid in LISTEN_PID and
+ * process/socket_activation.h later replaces lockrun's pid in LISTEN_PID and
  * WATCHDOG_PID with the command's pid.
  */
 #ifndef LOCKRUN_ENVIRONMENT_H

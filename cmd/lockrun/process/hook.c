@@ -13,8 +13,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "job/descriptors.h"
-#include "job/tree.h"
+#include "process/descriptors.h"
+#include "process/tree.h"
 
 /* After the time limit, SIGKILL is sent up to KILLS_MAX times, at this
  * interval, until no process of the hook is left. */

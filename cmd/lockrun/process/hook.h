@@ -13,7 +13,7 @@
 #include <sys/types.h>
 
 #include "base/sys.h"
-#include "job/signals.h"
+#include "process/signals.h"
 
 /* The time limit for a hook and for all processes that it starts. */
 #define HOOK_LIMIT hf_span_ms(30000)

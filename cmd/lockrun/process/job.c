@@ -9,7 +9,7 @@
 #include "base/proc.h"
 #include "cmd/lockrun/messages/mailed.h"
 #include "cmd/lockrun/process/job_messages.h"
-#include "job/proc.h"
+#include "process/proc.h"
 
 /* When the command has exited, its other processes get this long to exit before
  * they are reported. */

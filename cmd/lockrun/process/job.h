@@ -17,12 +17,12 @@
 #include "base/time.h"
 #include "cmd/lockrun/messages/say.h"
 #include "cmd/lockrun/options/leftover.h"
-#include "job/daemons.h"
-#include "job/guardian.h"
-#include "job/signals.h"
-#include "job/spawn.h"
-#include "job/termination.h"
-#include "job/tree.h"
+#include "process/daemons.h"
+#include "process/guardian.h"
+#include "process/signals.h"
+#include "process/spawn.h"
+#include "process/termination.h"
+#include "process/tree.h"
 
 struct job {
     const struct say *say;
@@ -159,9 +159,9 @@ bool job_was_told_to_end(const struct job *job);
  * an event of the cgroup. */
 void job_handle_changes(struct job *job, struct hf_time now);
 /*
- * Begins to send SIGTERM to all processes, in the order of job/termination.h.
- * Does nothing if that has already begun. The caller must call job_kill once
- * the duration `left` has passed.
+ * Begins to send SIGTERM to all processes, in the order of
+ * process/termination.h. Does nothing if that has already begun. The caller
+ * must call job_kill once the duration `left` has passed.
  */
 void job_terminate(struct job *job, struct hf_span left, struct hf_time now);
 /* Like job_terminate, but job_tick kills the job by itself when the grace
@@ -175,8 +175,8 @@ void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now);
 struct hf_time job_wake_at(const struct job *job);
 /* While we wait for leftovers, returns a descriptor to poll; otherwise returns
  * -1. The descriptor reports POLLHUP when the leftovers may all have become
- * daemons (job/daemons.h); call job_tick then. For an all-zero struct job, the
- * result is -1. */
+ * daemons (process/daemons.h); call job_tick then. For an all-zero struct job,
+ * the result is -1. */
 int job_hangup_fd(const struct job *job);
 /* Does the work whose time has come, such as repeating
  * SIGKILL and reporting leftovers. */

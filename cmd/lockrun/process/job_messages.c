@@ -5,7 +5,7 @@
 #include "base/buf.h"
 #include "base/proc.h"
 #include "cmd/lockrun/messages/event.h"
-#include "job/proc.h"
+#include "process/proc.h"
 
 /* A message names at most NAMED_MAX processes, in at most NAMES_BYTES bytes. */
 enum { NAMED_MAX = 5, NAMES_BYTES = 1024 };

@@ -22,8 +22,8 @@
 #include <unistd.h>
 
 #include "base/escape.h"
-#include "job/clone_child.h"
-#include "job/descriptors.h"
+#include "process/clone_child.h"
+#include "process/descriptors.h"
 
 /*
  * The collector keeps the first and the last PART bytes of the output, which
@@ -153,7 +153,7 @@ static int open_file(void)
 }
 
 /* The main function of the collector, which must not allocate memory (see
- * job/clone_child.h). */
+ * process/clone_child.h). */
 static _Noreturn void collect(int pipe_fd, int lockrun_fd)
 {
     const int kept[] = {STDERR_FILENO, pipe_fd, lockrun_fd};

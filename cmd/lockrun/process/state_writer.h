@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps the state file (client/state_file.h) up to date, from which the job can
- * read the state and the deadline of its lease. The file is written only when
- * its content has changed.
+ * Keeps the state file (client/session/state_file.h) up to date, from which the
+ * job can read the state and the deadline of its lease. The file is written
+ * only when its content has changed.
  */
 #ifndef LOCKRUN_STATE_WRITER_H
 #define LOCKRUN_STATE_WRITER_H
@@ -10,8 +10,8 @@
 #include <stdbool.h>
 
 #include "base/sys.h"
-#include "client/session.h"
-#include "client/state_file.h"
+#include "client/session/session.h"
+#include "client/session/state_file.h"
 #include "cmd/lockrun/messages/say.h"
 
 struct state_writer {

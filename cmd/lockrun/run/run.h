@@ -20,8 +20,8 @@
 #include "cmd/lockrun/process/oom.h"
 #include "cmd/lockrun/process/output.h"
 #include "cmd/lockrun/process/state_writer.h"
-#include "job/program.h"
-#include "job/signals.h"
+#include "process/program.h"
+#include "process/signals.h"
 
 struct run {
     struct fsm fsm;

@@ -14,7 +14,7 @@
 #include "store/sqlite/session.h"
 
 #define CGROUP2_MAGIC UINT64_C(0x63677270)
-/* The prefix of the cgroups that lockrun creates (job/cgroup.c). */
+/* The prefix of the cgroups that lockrun creates (process/cgroup.c). */
 #define PREFIX "/holdfast-"
 /*
  * How long to wait for killed processes. They exit at once unless they hang in

@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "api/wire.h"
-#include "client/remote.h"
+#include "client/remote/remote.h"
 #include "tests/sim/fleet/proxy.h"
 #include "tests/sim/fleet/task.h"
 

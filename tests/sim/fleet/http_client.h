@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_FLEET_HTTP_CLIENT_H
 #define TESTS_SIM_FLEET_HTTP_CLIENT_H
 
-#include "client/http.h"
+#include "client/remote/http.h"
 #include "client/transport.h"
 #include "tests/sim/fleet/fleet.h"
 

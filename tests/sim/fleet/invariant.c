@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "api/request.h"
-#include "core/job_store.h"
+#include "core/job/job_store.h"
 #include "core/record.h"
 #include "tests/sim/fleet/records.h"
 #include "tests/sim/fleet/roaming.h"

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "client/job_move.h"
+#include "client/job/job_move.h"
 #include "tests/sim/fleet/auditor.h"
 #include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/choice.h"

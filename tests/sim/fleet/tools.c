@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/arbiters.h"
 #include "client/call.h"
-#include "client/remote.h"
+#include "client/remote/arbiters.h"
+#include "client/remote/remote.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cron/crontab.h"
 #include "cmd/lockctl/locks/other_users.h"
@@ -82,7 +82,8 @@ static struct hf_transport *open_blocking(struct tool_place place)
     return &blocking->transport;
 }
 
-/* ---- replacements for client/arbiters.c ---------------------------------- */
+/* ---- replacements for client/remote/arbiters.c
+ * ---------------------------------- */
 
 size_t hf_arbiters_count(const struct hf_transport *transport)
 {

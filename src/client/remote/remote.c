@@ -1,0 +1,566 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The remote transport: encodes requests as HTTP, chooses their retry policy,
+ * and cleans up after an ACQUIRE that was cancelled or sent more than once. See
+ * remote.h and docs/internals/failover.md.
+ *
+ * An attempt is one copy of a request, sent to one arbiter. All attempts of an
+ * ACQUIRE carry the same grant id, a random id that the client has chosen. A
+ * WITHDRAW makes the store refuse further attempts with that id.
+ */
+#include "client/remote/remote.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/wire.h"
+#include "client/remote/failover.h"
+
+enum { TARGET_MAX = 8192 };
+
+/* How long failed attempts are retried. RETRY_PATIENT is long enough for an
+ * arbiter to restart. */
+#define RETRY_BRIEF hf_span_ms(2000)
+#define RETRY_PATIENT hf_span_ms(10000)
+/* How long a write may be unanswered before a copy is sent to the next address
+ * (hedging). This is longer than for a read, because a write normally takes
+ * longer, and because a duplicate write costs the store more. */
+#define HEDGE_WRITE hf_span_ms(4000)
+/* The minimum timeout of a renewal, however little is left of the lease. */
+#define RENEW_TIMEOUT_MIN hf_span_ms(1000)
+
+/* A request that is in flight, with all its attempts. */
+struct flight {
+    struct hf_request *request;
+    struct hf_buf target;
+    struct hf_buf body;
+    struct hf_time until;      /* when an ACQUIRE stops waiting for the key */
+    struct hf_time overdue_at; /* when to set request->is_slow */
+    struct flight *next;
+    struct hf_failover failover;
+};
+
+struct remote {
+    struct hf_transport transport; /* must be first */
+    char *store_name;
+    struct hf_sys *sys;
+    const struct hf_remote_files *files;
+    /* The file in which the job can read its deadline, and which the variable
+     * LOCK_STATE names. It is created when the first session is opened. */
+    struct hf_lease_file file;
+    struct hf_http_client *http;
+    struct flight *flights;
+    /* A random secret that proves that a session belongs to this transport. */
+    uint8_t secret[HF_SECRET_SIZE];
+    /* This comes from the answer to the most recent DESCRIBE, the request
+     * that reads the rules of a lock class. */
+    int64_t ttl_default_ms;
+    /* The TTL to send with an ACQUIRE, for the session that the arbiter opens
+     * when it handles that request. */
+    int64_t ttl_ms;
+    /* The id of the most recent session whose last hold we have released. The
+     * arbiter closes a session at that release, so this session needs no
+     * SESSION_CLOSE. */
+    char ended[HF_SESSION_ID_SIZE];
+    struct hf_request_queue answered;
+};
+
+static struct remote *remote_of(struct hf_transport *transport)
+{
+    return (struct remote *)transport;
+}
+
+/* ---- requests in flight -------------------------------------------------- */
+
+static void flight_free(struct remote *remote, struct flight *flight)
+{
+    struct flight **at = &remote->flights;
+
+    while (*at != flight)
+        at = &(*at)->next;
+    *at = flight->next;
+    hf_failover_clear(&flight->failover);
+    hf_buf_clear(&flight->target);
+    hf_buf_clear(&flight->body);
+    free(flight);
+}
+
+static struct flight *flight_new(struct remote *remote,
+                                 struct hf_request *request, struct hf_time now)
+{
+    struct flight *flight = calloc(1, sizeof(*flight));
+
+    if (!flight)
+        return NULL;
+    flight->request = request;
+    flight->until =
+        request->kind == HF_REQUEST_ACQUIRE
+            ? hf_time_add(now, hf_span_ms(request->in.acquire.wait_ms))
+            : now;
+    flight->overdue_at = HF_TIME_NEVER;
+    flight->failover.http = remote->http;
+    hf_buf_init(&flight->target, TARGET_MAX);
+    hf_buf_init(&flight->body, HF_WIRE_REQUEST_MAX);
+    flight->next = remote->flights;
+    remote->flights = flight;
+    return flight;
+}
+
+/* Choose the retry policy for the request, and start its attempts. `poll` is
+ * how long the arbiter may deliberately delay its answer. */
+static void begin_attempts(struct flight *flight, struct hf_span poll,
+                           struct hf_time now)
+{
+    const struct hf_request *request = flight->request;
+    const struct hf_request_row *row = hf_request_row(request);
+    struct hf_span left = hf_time_since(request->needed_by, now);
+    struct hf_retry_plan plan = {
+        .timeout = HF_FAILOVER_TIMEOUT,
+        .retry_for = RETRY_PATIENT,
+        .hedge_after =
+            row->effect == HF_EFFECT_WRITES ? HEDGE_WRITE : HF_FAILOVER_HEDGE,
+        .wait = hf_time_since(hf_time_max(flight->until, now), now),
+        .poll = poll,
+    };
+
+    if (request->needed_by.ns)
+        plan.timeout =
+            hf_span_min(plan.timeout, hf_span_max(left, RETRY_PATIENT));
+    switch (row->retries) {
+    case HF_RETRIES_BRIEF:
+        plan.retry_for = RETRY_BRIEF;
+        break;
+    case HF_RETRIES_PATIENT:
+        /* Even a read may have to wait here, because it is the first request of
+         * a job, and all hosts begin their handshakes in the same second. */
+        plan.hedge_after = HEDGE_WRITE;
+        /* A release must reach a third arbiter before its lease has ended. */
+        plan.is_urgent = request->kind == HF_REQUEST_RELEASE;
+        break;
+    case HF_RETRIES_LEASE:
+        if (!request->needed_by.ns)
+            break;
+        plan.timeout = hf_span_max(left, RENEW_TIMEOUT_MIN);
+        plan.hedge_after.ns = plan.timeout.ns / HF_RETRY_SLOTS;
+        plan.is_urgent = true;
+        /* Try each address only once. The session has to learn of a failure,
+         * and schedules the retry itself. */
+        plan.retry_for.ns = 0;
+        flight->overdue_at = hf_time_add(now, (struct hf_span){left.ns / 2});
+        break;
+    case HF_RETRIES_POLL:
+        plan.poll = plan.hedge_after = HF_SPAN_FOREVER;
+        break;
+    case HF_RETRIES_ONCE_LONG:
+        plan.poll = plan.timeout = hf_span_ms(2 * HF_TTL_MOST_MS);
+        __attribute__((fallthrough));
+    case HF_RETRIES_ONCE:
+        plan.retry_for = RETRY_BRIEF;
+        plan.hedge_after = HF_SPAN_FOREVER;
+        flight->failover.at_most_once = true;
+        break;
+    }
+    flight->failover.plan = plan;
+    hf_failover_begin(&flight->failover, now);
+}
+
+/* Encode the request as HTTP. This is repeated before each hf_failover_step,
+ * because the remaining wait of an ACQUIRE keeps getting shorter. */
+static enum hf_err encode_request(struct flight *flight, struct hf_time now)
+{
+    struct hf_request *request = flight->request;
+    struct hf_span left = hf_time_since(flight->until, now);
+    enum hf_err err;
+
+    if (request->kind == HF_REQUEST_ACQUIRE)
+        request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
+    hf_buf_reset(&flight->target);
+    hf_buf_reset(&flight->body);
+    err = hf_wire_add_request(request, &flight->target, &flight->body);
+    if (err)
+        return hf_error_set(&request->error, err, "cannot write the request");
+    flight->failover.request = (struct hf_http_request){
+        .method = hf_wire_method(request->kind),
+        .target = flight->target.data,
+        .body = flight->body.size ? flight->body.data : NULL,
+        .as_person = hf_request_row(request)->sender == HF_SENDER_PERSON,
+    };
+    return HF_ERR_OK;
+}
+
+static void advance_flight(struct remote *remote, struct flight *flight,
+                           struct hf_time now);
+
+/* ---- requests ------------------------------------------------------------ */
+
+/* Answer a SESSION_OPEN locally. The arbiter will open the session together
+ * with the ACQUIRE, which saves a round trip. Until then the session has no id,
+ * and its lease is counted from now.
+ *
+ * A SESSION_OPEN that names a key is not handled here, but is sent to the
+ * arbiter. The client library uses that form, because its sessions have many
+ * holds and need their session id at once. */
+static void defer_session_open(struct remote *remote,
+                               struct hf_request *request, struct hf_time now)
+{
+    memset(&request->session, 0, sizeof(request->session));
+    remote->ttl_ms = request->in.open.ttl_ms ? request->in.open.ttl_ms
+                                             : remote->ttl_default_ms;
+    request->out.open.ttl_ms = remote->ttl_ms;
+    request->sent_at = now;
+    /* If the file cannot be created, the job still runs, but cannot read its
+     * deadline from LOCK_STATE. */
+    if (remote->files->make_lease_file && remote->file.fd < 0)
+        (void)remote->files->make_lease_file(&remote->file, remote->sys);
+    request->out.open.state_fd = remote->file.fd;
+    request->out.open.state_path =
+        remote->file.path ? strdup(remote->file.path) : NULL;
+    request->answer = HF_ANSWER_DONE;
+    hf_request_push(&remote->answered, request);
+}
+
+/*
+ * Return whether the request can be completed without the arbiter. That is so
+ * in two cases: a JOB, which reports the phase of the job and matters only to a
+ * local store; and a SESSION_CLOSE for a session that the arbiter has never
+ * opened or has already closed.
+ */
+static bool is_done_locally(const struct remote *remote,
+                            const struct hf_request *request)
+{
+    if (request->kind == HF_REQUEST_JOB)
+        return true;
+    return request->kind == HF_REQUEST_SESSION_CLOSE &&
+           (!request->session.id[0] ||
+            strcmp(request->session.id, remote->ended) == 0);
+}
+
+static void remote_submit(struct hf_transport *transport,
+                          struct hf_request *request, struct hf_time now,
+                          struct hf_wall wall)
+{
+    struct remote *remote = remote_of(transport);
+    struct flight *flight;
+
+    (void)wall;
+    if (request->kind == HF_REQUEST_SESSION_OPEN && !request->key[0]) {
+        defer_session_open(remote, request, now);
+        return;
+    }
+    if (is_done_locally(remote, request)) {
+        request->answer = HF_ANSWER_DONE;
+        hf_request_push(&remote->answered, request);
+        return;
+    }
+    /* Our session has no id until the key is granted. Until then, the arbiter
+     * renews the session's lease itself. So this RENEW is neither sent nor
+     * answered; the session cancels it later. */
+    if (request->kind == HF_REQUEST_RENEW && !request->session.id[0])
+        return;
+    flight = flight_new(remote, request, now);
+    if (!flight) {
+        request->answer = HF_ANSWER_FAILED;
+        (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");
+        hf_request_push(&remote->answered, request);
+        return;
+    }
+    if (request->kind == HF_REQUEST_ACQUIRE)
+        request->in.acquire.ttl_ms = remote->ttl_ms;
+    memcpy(request->secret, remote->secret, sizeof(request->secret));
+    if (request->kind == HF_REQUEST_ACQUIRE &&
+        request->in.acquire.run.may_repeat && remote->files->read_owner_id)
+        remote->files->read_owner_id(remote->sys, request->in.acquire.owner_id);
+    if (request->kind == HF_REQUEST_RENEW && request->in.renew.tries_next)
+        remote->http->endpoints.current =
+            (remote->http->endpoints.current + 1) %
+            remote->http->endpoints.count;
+    begin_attempts(flight, hf_span_ms(0), now);
+    advance_flight(remote, flight, now);
+}
+
+/* Send a RELEASE or a WITHDRAW for the grant id of this ACQUIRE to one address,
+ * and wait briefly for the answer. Returns false if that arbiter has not
+ * confirmed it. */
+static bool send_for_grant(struct remote *remote, struct flight *flight,
+                           size_t address, enum hf_request_kind kind,
+                           uint64_t token)
+{
+    struct hf_request *acquire = flight->request;
+    struct hf_hold_ref hold = {.mode = acquire->in.acquire.mode,
+                               .token = token};
+    struct hf_request message = {.kind = kind};
+    bool is_done;
+
+    memcpy(hold.key, acquire->key, sizeof(hold.key));
+    memcpy(hold.grant, acquire->in.acquire.grant, sizeof(hold.grant));
+    hf_request_set_hold(&message, &hold);
+    if (kind == HF_REQUEST_WITHDRAW)
+        memcpy(message.secret, remote->secret, sizeof(message.secret));
+    flight->request = &message;
+    is_done = !encode_request(flight, remote->sys->steady(remote->sys)) &&
+              remote->http->ops->send_and_wait(remote->http, address,
+                                               &flight->failover.request);
+    flight->request = acquire;
+    return is_done;
+}
+
+/*
+ * Cancel an ACQUIRE: leave the queue, or release the key if it has just been
+ * granted. To do so, we send a RELEASE to the arbiter that is handling the
+ * ACQUIRE. That arbiter may have lost contact with the store without knowing it
+ * yet. So we also send a WITHDRAW, preferably to another arbiter. The WITHDRAW
+ * makes the store refuse this grant id. The WITHDRAW is skipped if there is
+ * only one address and no more than one attempt of the ACQUIRE can still take
+ * effect.
+ */
+static void cancel_acquire(struct remote *remote, struct flight *flight)
+{
+    const struct hf_endpoints *endpoints = &remote->http->endpoints;
+
+    hf_failover_clear(&flight->failover);
+    (void)send_for_grant(remote, flight, endpoints->current, HF_REQUEST_RELEASE,
+                         0);
+    if (endpoints->count == 1 && flight->failover.stray_copies <= 1)
+        return;
+    for (size_t i = 1; i <= endpoints->count; i++) {
+        if (send_for_grant(remote, flight,
+                           (endpoints->current + i) % endpoints->count,
+                           HF_REQUEST_WITHDRAW, 0))
+            return;
+    }
+}
+
+/*
+ * Call this when an ACQUIRE has finished. If an arbiter has answered it and
+ * other attempts may still take effect, send a WITHDRAW, so that such a late
+ * copy cannot take the key.
+ */
+static void withdraw_late_copies(struct remote *remote, struct flight *flight)
+{
+    const struct hf_request *request = flight->request;
+    bool has_arbiter = flight->failover.answer != NULL;
+
+    hf_failover_clear(&flight->failover);
+    if (!has_arbiter || !flight->failover.stray_copies)
+        return;
+    (void)send_for_grant(
+        remote, flight, remote->http->endpoints.current, HF_REQUEST_WITHDRAW,
+        request->answer == HF_ANSWER_GRANTED ? request->out.acquire.token : 0);
+    flight->request->answered_at = remote->sys->steady(remote->sys);
+}
+
+static void remote_cancel(struct hf_transport *transport,
+                          struct hf_request *request, struct hf_time now,
+                          struct hf_wall wall)
+{
+    struct remote *remote = remote_of(transport);
+    struct flight *flight = remote->flights;
+
+    (void)now;
+    (void)wall;
+    while (flight && flight->request != request)
+        flight = flight->next;
+    if (flight) {
+        if (request->kind == HF_REQUEST_ACQUIRE && !request->sender_withdraws)
+            cancel_acquire(remote, flight);
+        flight_free(remote, flight);
+        return;
+    }
+    (void)hf_request_remove(&remote->answered, request);
+}
+
+/* ---- answers ------------------------------------------------------------- */
+
+static void remember_answer(struct remote *remote,
+                            const struct hf_request *request)
+{
+    if (request->answer != HF_ANSWER_DONE)
+        return;
+    if (request->kind == HF_REQUEST_DESCRIBE)
+        remote->ttl_default_ms = request->out.rules.ttl_default_ms;
+    if (request->kind == HF_REQUEST_SESSION_OPEN)
+        remote->ttl_ms = request->out.open.ttl_ms;
+    if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last)
+        memcpy(remote->ended, request->session.id, sizeof(remote->ended));
+}
+
+/* Handle the outcome of the attempts. Returns true if the request has its final
+ * answer, and false if it has been restarted as the next long poll. */
+static bool handle_result(struct flight *flight, struct hf_time now)
+{
+    struct hf_request *request = flight->request;
+    const struct hf_failover *failover = &flight->failover;
+    const struct hf_http_call *call = failover->answer;
+
+    if (failover->is_timed_out &&
+        hf_request_row(request)->retries == HF_RETRIES_POLL) {
+        begin_attempts(flight, hf_span_ms(0), now);
+        return false;
+    }
+    if (!call) {
+        request->answer = HF_ANSWER_FAILED;
+        request->unsettled = failover->is_unsettled;
+        (void)hf_failover_error(failover, &request->error);
+        return true;
+    }
+    hf_request_clear(request);
+    hf_wire_read_answer(request, call->status, call->answer.data,
+                        call->answer.size);
+    request->sent_at = failover->sent_at;
+    if (call->status != 202)
+        return true;
+    begin_attempts(flight,
+                   hf_wire_poll_span(request->kind == HF_REQUEST_ACQUIRE
+                                         ? request->in.acquire.ttl_ms
+                                         : 0),
+                   now);
+    return false;
+}
+
+static void advance_flight(struct remote *remote, struct flight *flight,
+                           struct hf_time now)
+{
+    struct hf_request *request = flight->request;
+
+    if (request->kind == HF_REQUEST_ACQUIRE &&
+        request->in.acquire.run.period_ms)
+        request->in.acquire.clock_ms =
+            remote->sys->wall(remote->sys).ns / 1000000;
+    do {
+        if (encode_request(flight, now)) {
+            request->answer = HF_ANSWER_FAILED;
+            break;
+        }
+        if (hf_failover_step(&flight->failover, now))
+            continue;
+        if (hf_time_reached(flight->overdue_at, now)) {
+            flight->overdue_at = HF_TIME_NEVER;
+            request->is_slow = true;
+            (void)hf_failover_error(&flight->failover, &request->error);
+        }
+        return;
+    } while (!handle_result(flight, now));
+    if (request->kind == HF_REQUEST_ACQUIRE)
+        withdraw_late_copies(remote, flight);
+    if (request->answer == HF_ANSWER_NOT_HELD) {
+        hf_failover_clear(&flight->failover);
+        request->unsettled = flight->failover.stray_copies > 0;
+    }
+    remember_answer(remote, request);
+    flight_free(remote, flight);
+    hf_request_push(&remote->answered, request);
+}
+
+static struct hf_request *remote_next(struct hf_transport *transport,
+                                      struct hf_time now, struct hf_wall wall)
+{
+    struct remote *remote = remote_of(transport);
+    struct flight *next;
+
+    (void)wall;
+    remote->http->ops->run(remote->http, now);
+    for (struct flight *flight = remote->flights; flight; flight = next) {
+        next = flight->next;
+        advance_flight(remote, flight, now);
+    }
+    return hf_request_remove(&remote->answered, remote->answered.first);
+}
+
+static int remote_fd(struct hf_transport *transport)
+{
+    return remote_of(transport)->http->fd;
+}
+
+static struct hf_time remote_wake_at(struct hf_transport *transport)
+{
+    struct remote *remote = remote_of(transport);
+    struct hf_time at = remote->http->wake_at;
+
+    if (remote->answered.first)
+        return (struct hf_time){INT64_MIN};
+    for (const struct flight *flight = remote->flights; flight;
+         flight = flight->next)
+        at = hf_time_min(hf_time_min(at, flight->overdue_at),
+                         hf_retry_wake_at(&flight->failover.retry));
+    return at;
+}
+
+static void remote_close(struct hf_transport *transport)
+{
+    struct remote *remote = remote_of(transport);
+
+    while (remote->flights)
+        flight_free(remote, remote->flights);
+    remote->http->ops->close(remote->http);
+    if (remote->files->end_lease_file)
+        remote->files->end_lease_file(&remote->file, remote->sys);
+    free(remote->store_name);
+    free(remote);
+}
+
+static const struct hf_transport_ops remote_ops = {
+    .submit = remote_submit,
+    .cancel = remote_cancel,
+    .next = remote_next,
+    .fd = remote_fd,
+    .wake_at = remote_wake_at,
+    .close = remote_close,
+    .end = remote_close,
+};
+
+enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
+                          struct hf_http_client *http,
+                          const struct hf_remote_files *files,
+                          struct hf_transport **transport,
+                          struct hf_error *error)
+{
+    struct remote *remote = calloc(1, sizeof(*remote));
+    uint64_t *seed = &http->endpoints.random;
+
+    if (remote)
+        remote->store_name = strdup(store_name);
+    if (!remote || !remote->store_name) {
+        free(remote);
+        http->ops->close(http);
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    }
+    remote->transport =
+        (struct hf_transport){.ops = &remote_ops, .name = remote->store_name};
+    remote->http = http;
+    remote->sys = sys;
+    remote->files = files;
+    remote->file.fd = -1;
+    if (sys->random(sys, remote->secret, sizeof(remote->secret)) ||
+        sys->random(sys, seed, sizeof(*seed))) {
+        remote_close(&remote->transport);
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "cannot get random bytes");
+    }
+
+    *transport = &remote->transport;
+    return HF_ERR_OK;
+}
+
+const struct hf_http_client *
+hf_remote_http(const struct hf_transport *transport)
+{
+    return ((const struct remote *)transport)->http;
+}
+
+void hf_remote_use_same_arbiter(struct hf_transport *transport,
+                                const struct hf_transport *other)
+{
+    const struct hf_http_client *from;
+    struct hf_http_client *to;
+
+    if (transport->ops != &remote_ops || other->ops != &remote_ops)
+        return;
+    from = hf_remote_http(other);
+    to = remote_of(transport)->http;
+    /* The two lists can differ, because each follows the arbiters by itself. */
+    for (size_t i = 0; i < to->endpoints.count; i++) {
+        if (strcmp(to->addresses[i],
+                   from->addresses[from->endpoints.current]) == 0)
+            to->endpoints.current = i;
+    }
+}

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * FREEZE, THAW and FREEZE_LIST; see core/admin/freeze.h. A freeze stops new
+ * grants of the keys below a prefix until a given time, and THAW lifts it. One
+ * record lists all freezes.
+ *
+ * A change of that list also rewrites the epoch record. Every grant is
+ * conditional on the epoch record, so a grant that was decided before the
+ * freeze cannot commit after it.
+ *
+ * The change is itself conditional on the epoch record being unchanged. That
+ * makes it safe to repeat after an unknown outcome: whichever write commits
+ * first rewrites the epoch record, and so fails the other's condition.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/access/policy.h"
+#include "core/admin/action.h"
+#include "core/admin/freeze.h"
+#include "core/epoch/seal.h"
+#include "core/op.h"
+#include "core/trace.h"
+
+enum { START, READ, WRITE };
+enum { READ_EPOCH, READ_FREEZES };
+enum { RETRIES_MAX = 24 };
+
+static int64_t now_ms(const struct hf_op *op)
+{
+    return op->core->wall.ns / 1000000;
+}
+
+static bool writes(const struct hf_request *request)
+{
+    return request->kind != HF_REQUEST_FREEZE_LIST &&
+           !request->in.freeze.dry_run;
+}
+
+static enum hf_err check_input(const struct hf_op *op, struct hf_error *error)
+{
+    const struct hf_request *request = op->request;
+    const struct hf_freeze_in *input = &request->in.freeze;
+    size_t size = strlen(request->key);
+    char key[HF_KEY_SIZE + 1];
+
+    snprintf(key, sizeof(key), "%s%s", request->key,
+             size && request->key[size - 1] == '/' ? "x" : "");
+    if (size && hf_key_check(key, error))
+        return HF_ERR_USAGE;
+    if (request->kind == HF_REQUEST_THAW)
+        return HF_ERR_OK;
+    if (!input->why[0])
+        return hf_error_set(error, HF_ERR_USAGE, "a freeze needs a reason");
+    if (input->until_wall_ms <= now_ms(op) ||
+        input->until_wall_ms > now_ms(op) + HF_WAIT_MOST_MS)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "a freeze must end in the future, within 365 days");
+    return HF_ERR_OK;
+}
+
+static void freeze_start(struct hf_op *op)
+{
+    struct hf_error error;
+
+    if (op->request->kind != HF_REQUEST_FREEZE_LIST) {
+        if (check_input(op, &error)) {
+            hf_op_fail_with(op, &error);
+            return;
+        }
+        if (!hf_policy_allows_freeze(op))
+            return;
+    }
+    if (writes(op->request) && !hf_seal_require_open(op))
+        return;
+    hf_op_prefixes(op, "");
+    hf_txn_begin(&op->txn);
+    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
+    (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_FREEZES);
+    op->state = READ;
+    hf_op_send(op, &op->txn.send);
+}
+
+static void done(struct hf_op *op)
+{
+    hf_op_finish(op, HF_ANSWER_DONE);
+}
+
+static void start_again(struct hf_op *op)
+{
+    hf_trace(op, "tried again: the change was overtaken, or not confirmed");
+    hf_seal_forget(op->core);
+    if (++op->u.freeze.retries <= RETRIES_MAX)
+        freeze_start(op);
+    else
+        hf_op_fail(
+            op, HF_ERR_UNAVAILABLE,
+            "the store did not confirm the change; see lockctl ls --frozen");
+}
+
+/*
+ * Answer FREEZE_LIST with the active freezes that the client may see. Takes
+ * ownership of freezes->list.
+ */
+static void list(struct hf_op *op, struct hf_freezes *freezes)
+{
+    struct hf_request *request = op->request;
+
+    for (size_t i = 0; i < freezes->count; i++) {
+        const struct hf_freeze one = freezes->list[i];
+
+        if (one.until_wall_ms > now_ms(op) && hf_policy_shows(op, one.prefix) &&
+            (!request->key[0] || hf_key_is_below(request->key, one.prefix)))
+            freezes->list[request->out.freezes.count++] = one;
+    }
+    request->out.freezes.items = freezes->list;
+    freezes->list = NULL;
+    done(op);
+}
+
+static void describe(const struct hf_op *op, struct hf_freeze *freeze)
+{
+    const struct hf_request *request = op->request;
+    const char *by = request->in.freeze.by;
+
+    *freeze =
+        (struct hf_freeze){.since_wall_ms = now_ms(op),
+                           .until_wall_ms = request->in.freeze.until_wall_ms};
+    memcpy(freeze->prefix, request->key, sizeof(freeze->prefix));
+    memcpy(freeze->why, request->in.freeze.why, sizeof(freeze->why));
+    if (request->caller.person)
+        by = request->caller.person;
+    else if (request->caller.identity)
+        by = request->caller.identity;
+    snprintf(freeze->by, sizeof(freeze->by), "%s", by);
+}
+
+/*
+ * Apply the request to the list, and drop the freezes that have ended. The
+ * answer gets the freeze that was set or lifted. Errors: NOMEM, NOT_HELD (there
+ * is nothing to lift).
+ */
+static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
+{
+    struct hf_request *request = op->request;
+    struct hf_freeze *all = calloc(freezes->count + 1, sizeof(*all));
+    bool has_changed = false;
+    size_t count = 0;
+
+    if (!request->out.freezes.items)
+        request->out.freezes.items =
+            malloc(sizeof(*request->out.freezes.items));
+    if (!all || !request->out.freezes.items) {
+        free(all);
+        return HF_ERR_NOMEM;
+    }
+    for (size_t i = 0; i < freezes->count; i++) {
+        /* Keep the freezes of other prefixes, unless they have ended. A freeze
+         * of the requested prefix is replaced or lifted even if it seems to
+         * have ended. Our clock may be ahead, so other arbiters may still
+         * enforce that freeze. */
+        if (strcmp(freezes->list[i].prefix, request->key) != 0) {
+            if (freezes->list[i].until_wall_ms > now_ms(op))
+                all[count++] = freezes->list[i];
+            continue;
+        }
+        *request->out.freezes.items = freezes->list[i];
+        has_changed = true;
+    }
+    if (request->kind == HF_REQUEST_FREEZE) {
+        describe(op, request->out.freezes.items);
+        all[count++] = *request->out.freezes.items;
+        has_changed = true;
+    }
+    free(freezes->list);
+    freezes->list = all;
+    freezes->count = count;
+    if (!has_changed)
+        return HF_ERR_NOT_HELD;
+    request->out.freezes.count =
+        request->out.freezes.items->until_wall_ms > now_ms(op);
+    return HF_ERR_OK;
+}
+
+static void write_records(struct hf_op *op, bool is_empty)
+{
+    const struct hf_seal *seal = &op->core->seal;
+
+    hf_txn_begin(&op->txn);
+    op->txn.send.store.expect = seal->identity;
+    hf_txn_if_unchanged(&op->txn, op->paths.epoch, seal->revision);
+    hf_txn_put(&op->txn, HF_THEN, op->paths.epoch, op->u.freeze.epoch.text,
+               op->u.freeze.epoch.size, 0);
+    if (is_empty)
+        hf_txn_delete(&op->txn, HF_THEN, HF_PATH_FREEZES);
+    else
+        hf_txn_put(&op->txn, HF_THEN, HF_PATH_FREEZES, op->u.freeze.value.text,
+                   op->u.freeze.value.size, 0);
+    hf_txn_put(&op->txn, HF_THEN, HF_PATH_ACTION, op->u.freeze.action.text,
+               op->u.freeze.action.size, 0);
+    op->state = WRITE;
+    hf_op_send(op, &op->txn.send);
+}
+
+/*
+ * Return whether the new list is small enough for this client. The record of
+ * the list has a size limit. The last quarter of that size is reserved for
+ * root, so that other operators cannot fill the record and keep root from
+ * adding a freeze.
+ */
+static bool leaves_room(const struct hf_op *op)
+{
+    return !op->core->options.in_arbiter || op->request->caller.sees_all ||
+           op->request->kind == HF_REQUEST_THAW ||
+           op->u.freeze.value.size <= HF_STORE_VALUE_BYTES_MAX / 4 * 3;
+}
+
+static enum hf_err encode_action(struct hf_op *op)
+{
+    if (op->request->kind == HF_REQUEST_THAW)
+        return hf_action_encode(op, HF_EVENT_THAWED, "", &op->u.freeze.action);
+    return hf_action_encode(op, HF_EVENT_FROZEN, op->request->in.freeze.why,
+                            &op->u.freeze.action);
+}
+
+static void change(struct hf_op *op, struct hf_freezes *freezes)
+{
+    const struct hf_record *found = hf_txn_record(&op->txn, READ_EPOCH);
+    enum hf_err err = apply(op, freezes);
+    struct hf_epoch_record epoch;
+
+    if (!err)
+        err = hf_freezes_encode(freezes, &op->u.freeze.value);
+    if (err == HF_ERR_USAGE || (!err && !leaves_room(op)))
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "there are too many freezes; lift some, or freeze a shorter "
+                   "prefix in their place");
+    else if (err == HF_ERR_NOT_HELD || (!err && !writes(op->request)))
+        done(op);
+    else if (!err && !hf_seal_agrees(op->core, found))
+        start_again(op);
+    else if (err || hf_record_decode_epoch(found->value, &epoch, NULL) ||
+             hf_record_encode_epoch(&epoch, &op->u.freeze.epoch) ||
+             encode_action(op))
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the freezes");
+    else
+        write_records(op, freezes->count == 0);
+}
+
+static void was_read(struct hf_op *op)
+{
+    struct hf_freezes freezes = {0};
+    struct hf_error error;
+
+    if (hf_freezes_decode(hf_txn_record(&op->txn, READ_FREEZES), &freezes,
+                          &error))
+        hf_op_fail_with(op, &error);
+    else if (op->request->kind == HF_REQUEST_FREEZE_LIST)
+        list(op, &freezes);
+    else
+        change(op, &freezes);
+    free(freezes.list);
+}
+
+/*
+ * Update the cached freezes at once, because the store may become unavailable
+ * before the core has read them again. During an outage, hf_freeze_stay_closed
+ * uses the cached freezes to keep frozen jobs from starting without a lock.
+ */
+static void was_written(struct hf_op *op)
+{
+    struct hf_seal *seal = &op->core->seal;
+    const struct hf_record record = {
+        .value = {op->u.freeze.value.text, op->u.freeze.value.size}};
+
+    hf_seal_forget(op->core);
+    if (seal->revision < op->txn.send.store.revision)
+        (void)hf_freezes_decode(&record, &seal->freezes, NULL);
+    done(op);
+}
+
+static void freeze_answer(struct hf_op *op, struct hf_send *send)
+{
+    enum hf_outcome outcome = send->store.outcome;
+
+    if (outcome == HF_OUTCOME_FAILED ||
+        (outcome == HF_OUTCOME_UNKNOWN && !writes(op->request))) {
+        hf_op_fail_with(op, &send->store.error);
+    } else if (outcome != HF_OUTCOME_COMMITTED || !op->txn.branch.held) {
+        start_again(op);
+    } else if (op->state == READ) {
+        was_read(op);
+    } else {
+        was_written(op);
+    }
+}
+
+const struct hf_op_kind hf_op_freeze = {
+    .name = "FREEZE",
+    .size = sizeof(((struct hf_op *)0)->u.freeze),
+    .start = freeze_start,
+    .answer = freeze_answer,
+    .timer = freeze_start,
+    .gone = hf_op_end,
+};

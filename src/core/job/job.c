@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rules that change the record of a job; see core/job/job.h. */
+#include "core/job/job.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/array.h"
+
+static const struct hf_job_start no_start;
+
+static bool is_same_run(const struct hf_job_run *a, const struct hf_job_run *b)
+{
+    return !hf_is_zero(a->id, sizeof(a->id)) &&
+           memcmp(a->id, b->id, sizeof(a->id)) == 0;
+}
+
+void hf_job_drop_future_starts(struct hf_job *job, int64_t now_ms)
+{
+    int64_t latest_ms = now_ms + HF_CLOCK_TOLERANCE_MS;
+
+    if (job->counted.run.started_ms > latest_ms)
+        job->counted = no_start;
+    if (job->success_started_ms > latest_ms)
+        job->success_started_ms = 0;
+}
+
+void hf_job_correct_starts(struct hf_job *job, int64_t offset_ms)
+{
+    int64_t step_ms = job->clock_offset_ms - offset_ms;
+    int64_t *started_ms = &job->counted.run.started_ms;
+
+    if (!job->clock_offset_ms || step_ms <= HF_CLOCK_TOLERANCE_MS ||
+        *started_ms <= step_ms)
+        return;
+    *started_ms -= step_ms;
+    job->success_started_ms = MIN(job->success_started_ms, *started_ms);
+    job->clock_offset_ms = offset_ms;
+}
+
+/*
+ * Return whether `run` repeats the run that its owner had in the same period. A
+ * run of a later period does not tell us who had this one.
+ */
+static bool is_repeat_by_owner(const struct hf_job_run *counted,
+                               const struct hf_job_run *run)
+{
+    return run->owner && run->owner == counted->owner &&
+           counted->started_ms < run->period_start_ms + run->period_ms;
+}
+
+/* A start of 0 is none, also for a machine whose clock says 1970. */
+static bool is_since(int64_t started_ms, int64_t since_ms)
+{
+    return started_ms && started_ms >= since_ms;
+}
+
+bool hf_job_is_duplicate(const struct hf_job *job, const struct hf_job_run *run)
+{
+    const struct hf_job_run *counted = &job->counted.run;
+    int64_t minute_ms = run->started_ms - run->started_ms % HF_PERIOD_MINUTE;
+
+    if (!run->period_ms || is_same_run(counted, run) ||
+        is_repeat_by_owner(counted, run))
+        return false;
+    if (!run->until_success)
+        return is_since(counted->started_ms, run->period_start_ms);
+    /* A job that fails at once must not be tried by each host in turn, so there
+     * is only one attempt in a minute. */
+    return is_since(job->success_started_ms, run->period_start_ms) ||
+           is_since(counted->started_ms, MAX(minute_ms, run->period_start_ms));
+}
+
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash ? slash + 1 : path;
+}
+
+/* One user may have different uids on different hosts, unless it is root. */
+static bool is_other_user(const struct hf_job_start *start,
+                          const struct hf_holder *who)
+{
+    return start->uid != who->uid && (start->uid == 0 || who->uid == 0 ||
+                                      strcmp(start->host, who->host) == 0);
+}
+
+bool hf_job_is_other(const struct hf_job *job, const struct hf_holder *who)
+{
+    const struct hf_job_start *counted = &job->counted;
+
+    /* A program may have different paths, so only its base name counts. */
+    return strcmp(base_name(counted->program), base_name(who->program)) != 0 ||
+           is_other_user(counted, who) ||
+           counted->run.period_ms != who->run.period_ms;
+}
+
+static void count_failure(struct hf_job *job)
+{
+    if (job->failures < UINT32_MAX)
+        job->failures++;
+}
+
+void hf_job_set_lost(struct hf_job *job, const struct hf_job_start *start)
+{
+    job->last = (struct hf_hold_info){.who = hf_holder_of_start(start)};
+    job->output[0] = '\0';
+    count_failure(job);
+}
+
+void hf_job_lose_run(struct hf_job *job)
+{
+    if (!job->unfinished.run.started_ms)
+        return;
+    hf_job_set_lost(job, &job->unfinished);
+    job->unfinished = no_start;
+    job->healthy_ms = 0;
+}
+
+struct hf_job_start hf_job_start_of(const struct hf_holder *who)
+{
+    struct hf_job_start start = {
+        .run = who->run, .pid = who->pid, .uid = who->uid};
+
+    memcpy(start.identity, who->identity, sizeof(start.identity));
+    memcpy(start.host, who->host, sizeof(start.host));
+    memcpy(start.program, who->program, sizeof(start.program));
+    return start;
+}
+
+void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
+{
+    struct hf_job_start start = hf_job_start_of(who);
+
+    if (!hf_job_records_grant(who))
+        return;
+    if (!is_same_run(&job->unfinished.run, &who->run))
+        hf_job_lose_run(job);
+    job->unfinished = start;
+    job->healthy_ms =
+        who->run.is_service ? who->since_wall_ms + HF_SERVICE_HEALTHY_MS : 0;
+    if (who->run.period_ms && !is_same_run(&job->counted.run, &who->run)) {
+        job->counted_before = job->counted;
+        job->counted = start;
+        job->clock_offset_ms =
+            who->since_steady_ms
+                ? MAX(who->since_wall_ms - who->since_steady_ms, 0)
+                : 0;
+    }
+}
+
+static bool has_succeeded(const struct hf_result *result)
+{
+    return result->ending == HF_ENDING_EXIT && result->status == 0;
+}
+
+/* The run that counts has ended. It uses up its period if it was started. */
+static void end_counted_run(struct hf_job *job, const struct hf_result *result)
+{
+    struct hf_job_run *counted = &job->counted.run;
+
+    if (has_succeeded(result))
+        job->success_started_ms = counted->started_ms;
+    if (result->ending == HF_ENDING_NOT_STARTED)
+        job->counted = job->counted_before;
+    else
+        /* A request with this id is now a late copy, and no longer a retry. */
+        memset(counted->id, 0, sizeof(counted->id));
+    job->counted_before = no_start;
+}
+
+static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
+                           int64_t now_ms)
+{
+    job->last = *run;
+    job->output[0] = '\0';
+    job->has_new_outcome = true;
+    if (job->due.is_forgotten && run->who.since_wall_ms > job->due.since_ms)
+        job->due = (struct hf_due){0};
+    if (!has_succeeded(&run->result)) {
+        count_failure(job);
+        return;
+    }
+    job->failures = 0;
+    if (job->due.every_ms && run->who.run.is_expected) {
+        job->due.ok_ms = now_ms;
+        job->due.tried_ms = 0;
+    }
+}
+
+static void finish_run(struct hf_job *job, int64_t now_ms)
+{
+    if (job->healthy_ms && job->healthy_ms <= now_ms)
+        job->failures = 0;
+    job->healthy_ms = 0;
+    job->unfinished = no_start;
+}
+
+void hf_job_end(struct hf_job *job, const struct hf_hold_info *run,
+                int64_t now_ms)
+{
+    if (is_same_run(&job->unfinished.run, &run->who.run))
+        finish_run(job, now_ms);
+    else if (run->token)
+        hf_job_lose_run(job);
+    if (is_same_run(&job->counted.run, &run->who.run))
+        end_counted_run(job, &run->result);
+    if (run->result.ending)
+        record_outcome(job, run, now_ms);
+}
+
+int64_t hf_job_period_end_ms(const struct hf_job_run *run)
+{
+    return run->started_ms + hf_period_longest_ms(run->period_ms) +
+           HF_CLOCK_TOLERANCE_MS;
+}
+
+bool hf_job_may_evict(const struct hf_job *job, int64_t now_ms)
+{
+    return !job->due.every_ms &&
+           hf_job_period_end_ms(&job->counted.run) <= now_ms;
+}
+
+bool hf_job_has_expired(const struct hf_job *job, int64_t now_ms)
+{
+    return hf_job_may_evict(job, now_ms) && !job->failures &&
+           !job->unfinished.run.started_ms &&
+           job->written_ms + HF_JOB_KEPT_MS < now_ms;
+}

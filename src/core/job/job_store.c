@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and writes the record of a job; see core/job/job_store.h. */
+#include "core/job/job_store.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/fields.h"
+#include "core/op.h"
+
+#define FIELD(name, member, kind)                                              \
+    HF_FIELD_AS(name, struct hf_job, member, kind, OPTIONAL)
+#define START(prefix, member)                                                  \
+    HF_JOB_START_FIELDS(prefix, struct hf_job, member.),                       \
+        FIELD(prefix "run_id", member.run.id, HEX),                            \
+        FIELD(prefix "owner", member.run.owner, DECIMAL)
+
+static const struct hf_field fields[] = {
+    FIELD("version", version, U32),
+    FIELD("written_ms", written_ms, I64),
+
+    START("unfinished_", unfinished),
+    FIELD("healthy_ms", healthy_ms, I64),
+    START("counted_", counted),
+    START("before_", counted_before),
+    FIELD("success_started_ms", success_started_ms, I64),
+    FIELD("clock_offset_ms", clock_offset_ms, I64),
+
+    FIELD("token", last.token, DECIMAL),
+    FIELD("revision", last.created, U64),
+    FIELD("grant", last.who.grant, HEX),
+    FIELD("epoch", last.who.epoch, U32),
+    HF_FIELD_NAMES_AS("mode", struct hf_job, last.who.mode, OPTIONAL,
+                      hf_mode_names),
+    FIELD("class_name", last.who.class_name, TEXT),
+    FIELD("identity", last.who.identity, TEXT),
+    FIELD("host", last.who.host, TEXT),
+    FIELD("pid", last.who.pid, U32),
+    FIELD("uid", last.who.uid, U32),
+    FIELD("program", last.who.program, TEXT),
+    FIELD("note", last.who.note, TEXT),
+    FIELD("since_wall_ms", last.who.since_wall_ms, I64),
+    HF_FIELD_NAMES_AS("outcome", struct hf_job, last.result.ending, OPTIONAL,
+                      hf_ending_names),
+    FIELD("status", last.result.status, U32),
+    FIELD("held_ms", last.age_ms, I64),
+    FIELD("ran_ms", last.result.ran_ms, I64),
+    FIELD("waited_ms", last.result.waited_ms, I64),
+    FIELD("new_outcome", has_new_outcome, BOOL),
+    FIELD("failures", failures, U32),
+
+    FIELD("every_ms", due.every_ms, I64),
+    FIELD("since_ms", due.since_ms, I64),
+    FIELD("ok_ms", due.ok_ms, I64),
+    FIELD("tried_ms", due.tried_ms, I64),
+    FIELD("forgotten", due.is_forgotten, BOOL),
+    FIELD("expected_by", expected_by, TEXT),
+    FIELD("output", output, TEXT),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+/* Treat times that are negative, or 2^48 or more, as damage, so that later sums
+ * cannot overflow. */
+static bool is_valid(const struct hf_job *job)
+{
+    int64_t times = job->written_ms | job->clock_offset_ms |
+                    job->last.who.since_wall_ms |
+                    job->unfinished.run.started_ms | job->due.tried_ms |
+                    job->counted.run.started_ms | job->counted.run.period_ms |
+                    job->due.every_ms | job->due.since_ms | job->due.ok_ms;
+
+    return job->version == HF_RECORD_VERSION && (uint64_t)times >> 48 == 0 &&
+           hf_result_is_valid(&job->last.result);
+}
+
+/* Get the key from the path of a job's record. Returns false if it has none. */
+static bool read_key(struct hf_bytes path, char key[HF_KEY_SIZE])
+{
+    const size_t skip = strlen(HF_PATH_JOBS);
+
+    if (!hf_bytes_has_prefix(path, hf_bytes_of(HF_PATH_JOBS)) ||
+        path.size - skip >= HF_KEY_SIZE)
+        return false;
+    memcpy(key, path.data + skip, path.size - skip);
+    key[path.size - skip] = '\0';
+    return strlen(key) == path.size - skip && !hf_key_check(key, NULL);
+}
+
+enum hf_err hf_job_decode(const struct hf_record *record, struct hf_job *job)
+{
+    char key[HF_KEY_SIZE] = "";
+    enum hf_err err;
+
+    memset(job, 0, sizeof(*job));
+    if (!hf_bytes_is_equal(record->key, hf_bytes_of(HF_PATH_UNRECORDED)) &&
+        !read_key(record->key, key))
+        return HF_ERR_DAMAGED;
+    err = hf_field_decode(fields, record->value.data, record->value.size, job,
+                          NULL);
+    if (err != HF_ERR_NOMEM && (err || !is_valid(job)))
+        err = HF_ERR_DAMAGED;
+    if (err)
+        memset(job, 0, sizeof(*job));
+    memcpy(job->last.key, key, sizeof(key));
+    job->last.kind = job->last.who.mode == HF_SHARED ? HF_SHARE : HF_HOLD;
+    /* The write that records an outcome cannot know its own revision. */
+    if (job->has_new_outcome && !job->last.created)
+        job->last.created = record->changed;
+    return err;
+}
+
+enum hf_err hf_job_remember(struct hf_op *op, const struct hf_record *record)
+{
+    struct hf_stored_job *state = &op->job;
+    enum hf_err err = HF_ERR_OK;
+
+    free(state->stored);
+    state->stored = record ? malloc(sizeof(*state->stored)) : NULL;
+    if (record)
+        err =
+            state->stored ? hf_job_decode(record, state->stored) : HF_ERR_NOMEM;
+    if (err) {
+        free(state->stored);
+        state->stored = NULL;
+    }
+    state->is_read = err != HF_ERR_NOMEM;
+    state->is_damaged = err == HF_ERR_DAMAGED;
+    state->revision = record && state->is_read ? record->changed : 0;
+    return state->is_read ? HF_ERR_OK : HF_ERR_NOMEM;
+}
+
+void hf_job_get(const struct hf_op *op, struct hf_job *job)
+{
+    if (op->job.stored)
+        *job = *op->job.stored;
+    else
+        memset(job, 0, sizeof(*job));
+    job->has_new_outcome = false;
+}
+
+bool hf_job_has_no_room(const struct hf_op *op)
+{
+    return op->request && op->request->is_at_job_limit && op->job.is_read &&
+           !op->job.revision;
+}
+
+void hf_job_fail_for_room(struct hf_op *op)
+{
+    hf_op_fail(op, HF_ERR_QUOTA,
+               "%s has reached its limit of jobs that are expected or within "
+               "their periods; retire some with lockctl forget, or raise the "
+               "arbiter's --identity-records",
+               op->request->caller.identity);
+}
+
+void hf_job_guard(struct hf_op *op)
+{
+    if (op->job.revision)
+        hf_txn_if_unchanged(&op->txn, op->paths.job, op->job.revision);
+    else
+        hf_txn_if_absent(&op->txn, op->paths.job);
+}
+
+enum hf_err hf_job_encode(const struct hf_job *job, struct hf_value *to)
+{
+    return hf_value_encode(fields, job, HF_JOB_RECORD_SIZE - 1, to)
+               ? HF_ERR_NOMEM
+               : HF_ERR_OK;
+}
+
+enum hf_err hf_job_put(struct hf_op *op, const char *path, struct hf_job *job)
+{
+    struct hf_value *value = &op->job.value;
+
+    job->version = HF_RECORD_VERSION;
+    job->written_ms = op->core->wall.ns / 1000000;
+    if (hf_job_encode(job, value)) {
+        /* A record always fits without the output, which must stop no run. */
+        job->output[0] = '\0';
+        if (hf_job_encode(job, value))
+            return HF_ERR_NOMEM;
+    }
+    hf_txn_put(&op->txn, HF_THEN, path, value->text, value->size, 0);
+    return HF_ERR_OK;
+}
+
+void hf_stored_job_clear(struct hf_stored_job *state)
+{
+    free(state->stored);
+    hf_value_clear(&state->value);
+}

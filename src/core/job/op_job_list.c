@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * JOB_LIST: count the jobs that match, and describe a page of them.
+ *
+ * The operation asks the store for its revision, and waits until the index of
+ * jobs (core/job/job_index.h) has got that far. So the answer includes every
+ * run that ended before the request, at whichever arbiter.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/array.h"
+#include "base/words.h"
+#include "core/access/policy.h"
+#include "core/op.h"
+
+enum { READ_EPOCH, READ_UNRECORDED };
+/* A step ends after this much work, about a millisecond, so that no renewal
+ * waits. To examine a job costs 1, and to describe it DESCRIBE_COST. */
+enum { STEP_COST = 8192, DESCRIBE_COST = 64 };
+
+#define STEP_PAUSE hf_span_ms(1)
+#define INDEX_POLL_EVERY hf_span_ms(5)
+
+/* Set the states to list. Returns false if the request names an unknown one. */
+static bool read_states(struct hf_op *op)
+{
+    const char *list = op->request->in.jobs.states;
+    size_t understood = 0;
+
+    for (int state = 0; state < HF_JOB_STATES; state++) {
+        bool is_named =
+            hf_word_index(list, ",", hf_job_state_names[state]) >= 0;
+
+        op->u.job_list.lists[state] =
+            *list ? is_named : state != HF_JOB_RETIRED;
+        if (is_named)
+            understood += strlen(hf_job_state_names[state]) + 1;
+    }
+    return understood >= strlen(list);
+}
+
+static void start(struct hf_op *op)
+{
+    if (!read_states(op)) {
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "the states of jobs are " HF_JOB_PROBLEMS
+                   ",running,ok,retired");
+        return;
+    }
+    if ((op->request->whole && !hf_policy_allows_read(op)) ||
+        !hf_seal_require_known(op))
+        return;
+    op->request->out.jobs.is_sealed =
+        op->core->options.in_arbiter && op->core->seal.sealed;
+    hf_txn_begin(&op->txn);
+    (void)hf_txn_get(&op->txn, HF_THEN, HF_STORE_EPOCH_KEY);
+    (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_UNRECORDED);
+    hf_op_send(op, &op->txn.send);
+}
+
+static bool matches(const struct hf_op *op, const struct hf_job_entry *entry)
+{
+    const struct hf_request *request = op->request;
+    const struct hf_jobs_in *in = &request->in.jobs;
+
+    if (request->whole && !hf_key_matches(entry->key, request->key, true))
+        return false;
+    if (in->host[0] && hf_word_index(entry->hosts, "\n", in->host) < 0)
+        return false;
+    if (in->search[0] && !strcasestr(entry->key, in->search) &&
+        !strcasestr(entry->hosts, in->search) &&
+        !strcasestr(entry->programs, in->search))
+        return false;
+    return hf_policy_shows(op, entry->key);
+}
+
+/* Add a job to the answer. Returns false if out of memory. */
+static bool add_job(struct hf_op *op, const struct hf_job_entry *entry)
+{
+    const struct hf_core_options *options = &op->core->options;
+    struct hf_jobs_out *out = &op->request->out.jobs;
+    char path[HF_PATH_SIZE];
+    struct hf_job_info *info;
+    struct hf_job job;
+
+    hf_path_of(path, "job", entry->key);
+    if (hf_job_entry_decode(entry, &job) == HF_ERR_NOMEM ||
+        !HF_ARRAY_RESERVE(out->items, out->count, op->u.job_list.capacity))
+        return false;
+    job.due = hf_job_entry_due(op->core, entry);
+    info = &out->items[out->count++];
+    hf_job_describe(&job, hf_job_entry_is_held(entry),
+                    hf_freeze_find(op->core, entry->key), out->now_ms, info);
+    info->has_output = entry->has_output && info->state == HF_JOB_FAILED;
+    /* Session ids and grant ids contain hashes with the same secret, but an
+     * alias does not help to forge those, because their input is never a path.
+     */
+    info->alias = hf_siphash(options->session_key_at, path, strlen(path));
+    if (options->map)
+        memcpy(info->cluster, options->map->name, sizeof(info->cluster));
+    return true;
+}
+
+/* Count a job, and list it if it belongs on the page. Returns false if out of
+ * memory. */
+static bool examine(struct hf_op *op, const struct hf_job_entry *entry)
+{
+    const struct hf_jobs_in *in = &op->request->in.jobs;
+    struct hf_jobs_out *out = &op->request->out.jobs;
+    struct hf_job_facts facts = entry->facts;
+    enum hf_job_state state;
+
+    if (strcmp(entry->key, in->after) == 0 || !matches(op, entry))
+        return true;
+    facts.due = hf_job_entry_due(op->core, entry);
+    state = hf_job_state_of(&facts, hf_job_entry_is_held(entry), out->now_ms);
+    if (!in->after[0])
+        out->totals[state]++;
+    if (!op->u.job_list.lists[state])
+        return true;
+    out->more = out->count == (in->limit ? in->limit : HF_JOBS_PAGE);
+    return out->more || add_job(op, entry);
+}
+
+/* Examine the jobs from the cursor on, for one step. */
+static void scan(struct hf_op *op)
+{
+    const struct hf_job_index *index = &op->core->jobs;
+    const struct hf_request *request = op->request;
+    struct hf_jobs_out *out = &op->request->out.jobs;
+    char *cursor = op->u.job_list.cursor;
+    size_t first = hf_job_index_seek(index, cursor);
+    size_t listed = out->count;
+
+    out->now_ms = op->core->wall.ns / 1000000;
+    for (size_t at = first; at < index->count; at++) {
+        const struct hf_job_entry *entry = index->entries[at];
+
+        /* Only a first page goes on when it is full, to count the rest. */
+        if (!hf_begins_with(entry->key, request->key) ||
+            (out->more && request->in.jobs.after[0]))
+            break;
+        if (at - first + (out->count - listed) * DESCRIBE_COST >= STEP_COST) {
+            snprintf(cursor, HF_KEY_SIZE, "%s", entry->key);
+            hf_op_wake_at(op, hf_time_add(op->core->now, STEP_PAUSE));
+            return;
+        }
+        if (!examine(op, entry)) {
+            hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
+            return;
+        }
+    }
+    hf_op_finish(op, HF_ANSWER_DONE);
+}
+
+static void scan_when_current(struct hf_op *op)
+{
+    const struct hf_core *core = op->core;
+
+    if (hf_job_index_has(core, op->u.job_list.revision))
+        scan(op);
+    else if (core->jobs.error.code)
+        hf_op_fail_with(op, &core->jobs.error);
+    else if (hf_time_reached(op->u.job_list.give_up_at, core->now))
+        hf_op_fail(op, HF_ERR_UNAVAILABLE,
+                   "the jobs are still being read from the store; try again");
+    else
+        hf_op_wake_at(op, hf_time_add(core->now, INDEX_POLL_EVERY));
+}
+
+static bool has_unrecorded_runs(const struct hf_op *op)
+{
+    const struct hf_record *record = hf_txn_record(&op->txn, READ_UNRECORDED);
+    struct hf_job job;
+
+    return record &&
+           (hf_job_decode(record, &job) ||
+            job.written_ms + HF_PERIOD_DAY > op->core->wall.ns / 1000000);
+}
+
+static bool is_moving(const struct hf_core *core)
+{
+    struct hf_error ignored;
+
+    return core->options.map &&
+           (!hf_map_is_empty(&core->seal.map.next) ||
+            hf_map_check(core->options.map, &core->seal.map, &ignored));
+}
+
+static bool is_seal_outdated(const struct hf_op *op)
+{
+    const struct hf_seal *seal = &op->core->seal;
+
+    return !hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)) ||
+           memcmp(&seal->identity, &op->txn.send.store.identity,
+                  sizeof(seal->identity)) != 0;
+}
+
+static void answer(struct hf_op *op, struct hf_send *send)
+{
+    struct hf_core *core = op->core;
+    struct hf_request *request = op->request;
+    const char *after = request->in.jobs.after;
+
+    if (!hf_op_is_committed(op))
+        return;
+    if (is_seal_outdated(op) && !op->u.job_list.has_reread_seal) {
+        op->u.job_list.has_reread_seal = true;
+        hf_seal_forget(core);
+        start(op);
+        return;
+    }
+    request->out.jobs.has_unrecorded = has_unrecorded_runs(op);
+    request->out.jobs.is_moving = is_moving(core);
+    memcpy(op->u.job_list.cursor,
+           strcmp(after, request->key) > 0 ? after : request->key, HF_KEY_SIZE);
+    op->u.job_list.revision = send->store.revision;
+    op->u.job_list.give_up_at =
+        hf_time_add(core->now, core->options.answer_limit);
+    /* A tool reads its store once, for the first page. */
+    if (core->options.in_arbiter || !after[0] || !core->jobs.is_loaded)
+        hf_job_index_open(core, &send->store.identity);
+    scan_when_current(op);
+}
+
+const struct hf_op_kind hf_op_job_list = {
+    .name = "JOB_LIST",
+    .size = sizeof(((struct hf_op *)0)->u.job_list),
+    .start = start,
+    .answer = answer,
+    .timer = scan_when_current,
+    .gone = hf_op_end,
+};
