@@ -26,6 +26,14 @@
 void *hf_array_grow(void *items, size_t count, size_t *capacity,
                     size_t item_size);
 
+/*
+ * `items` is an array of pointers to structs, ordered by the text that each
+ * struct has at `offset`. Return the position of the first one whose text is
+ * not less than `text`.
+ */
+size_t hf_array_seek(const void *items, size_t count, size_t offset,
+                     const char *text);
+
 /* Return whether all `size` bytes are zero. */
 static inline bool hf_is_zero(const uint8_t *bytes, size_t size)
 {

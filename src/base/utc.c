@@ -7,19 +7,13 @@
 #define NS_PER_S INT64_C(1000000000)
 #define S_PER_DAY INT64_C(86400)
 
-struct date {
-    int64_t year;
-    int month;
-    int day;
-};
-
 /*
  * Convert days since 1970-01-01 to a Gregorian date. gmtime_r(3) would do, but
  * it reads the time zone file. In this calculation a year starts on 1 March, so
  * that a leap day is the last day of its year. An era is a period of 400 years,
  * after which the calendar repeats.
  */
-static struct date date_of(int64_t days)
+struct hf_civil_date hf_civil_date_of(int64_t days)
 {
     int64_t since_march_0 = days + 719468; /* days since 0000-03-01 */
     int64_t era =
@@ -29,7 +23,7 @@ static struct date date_of(int64_t days)
     int64_t day_of_year = day - (365 * year + year / 4 - year / 100);
     int64_t month = (5 * day_of_year + 2) / 153; /* 0 is March */
 
-    return (struct date){
+    return (struct hf_civil_date){
         .year = year + era * 400 + (month >= 10),
         .month = (int)(month >= 10 ? month - 9 : month + 3),
         .day = (int)(day_of_year - (153 * month + 2) / 5 + 1),
@@ -55,7 +49,7 @@ struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
     int64_t seconds = wall.ns / NS_PER_S;
     int64_t ns = wall.ns % NS_PER_S;
     int64_t second;
-    struct date date;
+    struct hf_civil_date date;
 
     if (ns < 0) {
         ns += NS_PER_S;
@@ -64,7 +58,7 @@ struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
     second = seconds % S_PER_DAY;
     if (second < 0)
         second += S_PER_DAY;
-    date = date_of((seconds - second) / S_PER_DAY);
+    date = hf_civil_date_of((seconds - second) / S_PER_DAY);
     to = print(to, date.year, 4, '-');
     to = print(to, date.month, 2, '-');
     to = print(to, date.day, 2, 'T');

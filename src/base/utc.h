@@ -8,6 +8,15 @@
 
 #include "base/time.h"
 
+struct hf_civil_date {
+    int64_t year;
+    int month; /* 1 to 12 */
+    int day;   /* 1 to 31 */
+};
+
+/* Return the Gregorian date that is `days` after 1970-01-01. */
+struct hf_civil_date hf_civil_date_of(int64_t days);
+
 struct hf_utc_text {
     char text[32];
 };

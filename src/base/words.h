@@ -33,4 +33,14 @@ static inline int hf_word_index(const char *list, const char *separators,
     return -1;
 }
 
+/* Copy `text` to *room, advance *room past it, and return the copy. */
+static inline const char *hf_pack_text(char **room, const char *text)
+{
+    size_t size = strlen(text) + 1;
+    char *copy = memcpy(*room, text, size);
+
+    *room += size;
+    return copy;
+}
+
 #endif
