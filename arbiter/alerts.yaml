@@ -80,7 +80,7 @@ groups:
   # Every arbiter reports every job, and the next run may fail on another host. Neither is a
   # new alert, so those labels are dropped.
   - alert: HoldfastJobFailed
-    expr: max without (instance, cluster, state, host, program, cause) (holdfast_job_failures{state!="overdue"})
+    expr: max without (instance, cluster, state, host, program, cause) (holdfast_job_failures{state=~"failed|lost"})
     labels: {severity: warning}
     annotations:
       summary: >-
@@ -93,11 +93,23 @@ groups:
     for: 2m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.key }} has not succeeded in the time of its --expect-every.'
+      summary: '{{ $labels.key }} has missed its schedule or its --expect-every.'
       description: lockctl jobs --check says why.
+  - alert: HoldfastJobLineChanged
+    expr: max without (instance, cluster, host, program, cause) (holdfast_job_failures{state=~"removed|conflict"})
+    labels: {severity: warning}
+    annotations:
+      summary: 'The crontab line of {{ $labels.key }} is gone, or differs between hosts.'
+      description: lockctl jobs --check says which; lockctl forget retires a job.
+  - alert: HoldfastCrontabRefused
+    expr: max without (instance, state) (holdfast_cron_hosts{state="failing"}) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: 'Hosts with a crontab line that cannot run: {{ $value }}.'
+      description: lockctl jobs --check names them.
   - alert: HoldfastManyJobsFailed
     expr: |
-      max without (instance) (sum without (state) (holdfast_jobs{state=~"failed|lost|overdue"})
+      max without (instance) (sum without (state) (holdfast_jobs{state=~"failed|lost|overdue|removed|conflict"})
         > count without (key, state, host, program, cause) (holdfast_job_failures))
     labels: {severity: critical}
     annotations:

@@ -481,10 +481,17 @@ const struct shard *admission_make_room(struct admission *admission,
         (void)hf_error_set(&error, HF_ERR_OVERLOADED,
                            "%s has reached its limit of jobs, so %s gets no "
                            "new record; raise --identity-records",
-                           request->caller.identity, request->key);
+                           request->caller.identity,
+                           request->key[0] ? request->key : "a crontab line");
         (void)count_refusal(admission, &admission->refusals.over_limit, &error);
     }
     return shard;
+}
+
+void admission_end_eviction(struct admission *admission,
+                            const struct hf_request *request)
+{
+    usage_end_eviction(&admission->usage, request);
 }
 
 static void count_demand(struct admission *admission,

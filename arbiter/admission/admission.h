@@ -81,6 +81,9 @@ enum hf_err admission_check(struct admission *admission,
                             const struct admission_ticket *ticket,
                             size_t operations, const struct hf_request *request,
                             struct hf_error *error);
+/* Call this when an eviction has been answered; see usage_end_eviction. */
+void admission_end_eviction(struct admission *admission,
+                            const struct hf_request *request);
 /* Call this when a request has passed admission_check; see usage_make_room. */
 const struct shard *admission_make_room(struct admission *admission,
                                         const struct admission_ticket *ticket,

@@ -54,11 +54,12 @@ struct charge {
  * before it evicts it. */
 struct usage_job {
     TAILQ_ENTRY(usage_job) entry;
-    struct usage_jobs *list; /* NULL while the job is expected */
+    struct usage_jobs *list; /* NULL while the job must not be evicted */
     struct charge *charge;
     const struct shard *shard;
     struct hf_time period_ends_at;
-    bool is_expected;
+    bool is_expected; /* by EXPECT or CRON_SYNC */
+    bool is_being_evicted;
     char key[];
 };
 
@@ -218,13 +219,16 @@ static struct charge *extend_charge(struct usage *usage,
     return charge;
 }
 
-/* Return the id of the charge for the record of the request's job. A job that
+/* Return the id of the charge for the record of a job. A job that
  * several identities run has one record, which is charged to the first. */
-static uint64_t job_id(const struct usage *usage,
-                       const struct hf_request *request)
+static uint64_t job_id(const struct usage *usage, const char *key)
 {
-    return hf_siphash(usage->context->hash_key, request->key,
-                      strlen(request->key));
+    return hf_siphash(usage->context->hash_key, key, strlen(key));
+}
+
+static struct charge *find_job(const struct usage *usage, const char *key)
+{
+    return hf_table_find(&usage->charges, job_id(usage, key));
 }
 
 static bool may_write_job(const struct hf_request *request)
@@ -260,89 +264,141 @@ static struct usage_job *find_evictable(struct usage_jobs *list,
     return NULL;
 }
 
-const struct shard *usage_make_room(struct usage *usage,
-                                    struct usage_account *account,
-                                    struct hf_request *request,
-                                    char key[HF_KEY_SIZE])
+static bool has_room_for_list(const struct usage *usage,
+                              const struct usage_account *account,
+                              const struct hf_cron_list *list)
 {
-    const struct shard *shard;
-    struct usage_job *job;
+    uint64_t added = 0;
 
-    if (account->used[USAGE_JOBS] < usage->limits[USAGE_JOBS].most ||
-        !may_write_job(request) ||
-        hf_table_find(&usage->charges, job_id(usage, request)))
-        return NULL;
-    job = find_evictable(&account->succeeded_jobs, usage->context->now);
-    if (!job)
-        job = find_evictable(&account->other_jobs, usage->context->now);
-    request->is_at_job_limit = !job;
-    if (!job)
-        return NULL;
-    shard = job->shard;
-    memcpy(key, job->key, strlen(job->key) + 1);
-    drop_charge(usage, job->charge);
-    return shard;
+    for (size_t i = 0; i < list->job_count; i++)
+        added += !find_job(usage, list->jobs[i].key);
+    return !added ||
+           account->used[USAGE_JOBS] + added <= usage->limits[USAGE_JOBS].most;
 }
 
-/* Find or create the charge for the request's job. Returns NULL if out of
+/* Find or create the charge for a job. Returns NULL if out of
  * memory. */
-static struct usage_job *charge_job(struct usage *usage,
-                                    struct usage_account *account,
-                                    const struct hf_request *request)
+static struct usage_job *
+charge_job(struct usage *usage, struct usage_account *account, const char *key)
 {
-    struct charge *charge =
-        extend_charge(usage, account, job_id(usage, request),
-                      usage->context->now, HF_JOB_KEPT_MS);
-    size_t size = strlen(request->key) + 1;
+    struct charge *charge = extend_charge(usage, account, job_id(usage, key),
+                                          usage->context->now, HF_JOB_KEPT_MS);
+    size_t size = strlen(key) + 1;
 
+    set_amount(charge, USAGE_JOBS, 1);
     if (!charge || charge->job)
         return charge ? charge->job : NULL;
-    set_amount(charge, USAGE_JOBS, 1);
     charge->job = calloc(1, sizeof(*charge->job) + size);
     if (!charge->job)
         return NULL;
     charge->job->charge = charge;
     charge->job->period_ends_at = usage->context->now;
-    memcpy(charge->job->key, request->key, size);
+    memcpy(charge->job->key, key, size);
     return charge->job;
+}
+
+/* A list is charged before it is stored, because a CRON_SYNC that fails may
+ * have created records too. */
+static void charge_list(struct usage *usage, struct usage_account *account,
+                        struct hf_request *request)
+{
+    const struct hf_cron_list *list = &request->in.cron;
+
+    request->is_at_job_limit = !has_room_for_list(usage, account, list);
+    for (size_t i = 0; !request->is_at_job_limit && i < list->job_count; i++) {
+        struct usage_job *job = charge_job(usage, account, list->jobs[i].key);
+
+        if (job) {
+            job->is_expected = true;
+            move_job(job, NULL);
+        }
+    }
+}
+
+const struct shard *usage_make_room(struct usage *usage,
+                                    struct usage_account *account,
+                                    struct hf_request *request,
+                                    char key[HF_KEY_SIZE])
+{
+    uint64_t most = usage->limits[USAGE_JOBS].most;
+    struct usage_job *job;
+
+    if (request->kind == HF_REQUEST_CRON_SYNC && !request->caller.sees_all)
+        charge_list(usage, account, request);
+    if (account->used[USAGE_JOBS] < most || !may_write_job(request) ||
+        find_job(usage, request->key))
+        return NULL;
+    job = find_evictable(&account->evictable_jobs, usage->context->now);
+    /* The request does not wait for the eviction. The core refuses that if the
+     * job has changed at another arbiter, so the excess needs a bound too. */
+    request->is_at_job_limit =
+        !job || account->used[USAGE_JOBS] > most + most / 2;
+    if (!job)
+        return NULL;
+    memcpy(key, job->key, strlen(job->key) + 1);
+    move_job(job, NULL);
+    job->is_being_evicted = true;
+    return job->shard;
+}
+
+void usage_end_eviction(struct usage *usage, const struct hf_request *request)
+{
+    struct charge *charge = find_job(usage, request->key);
+
+    if (!charge || !charge->job || !charge->job->is_being_evicted)
+        return;
+    charge->job->is_being_evicted = false;
+    if (request->answer == HF_ANSWER_DONE)
+        drop_charge(usage, charge);
+    else if (request->answer == HF_ANSWER_FAILED)
+        move_job(charge->job, &charge->account->evictable_jobs);
 }
 
 static void update_job(struct usage *usage, struct usage_account *account,
                        const struct shard *shard,
                        const struct hf_request *request)
 {
-    struct usage_job *job = charge_job(usage, account, request);
+    struct usage_job *job = charge_job(usage, account, request->key);
     const struct hf_job_run *run = &request->in.acquire.run;
     enum hf_request_kind kind = request->kind;
+    bool is_settled = kind == HF_REQUEST_FORGET ||
+                      (kind == HF_REQUEST_RELEASE &&
+                       !hf_result_has_failed(&request->in.hold.result));
 
     if (!job)
         return;
     job->shard = shard;
+    job->is_being_evicted = false;
+    /* A run that does not start gives the record its earlier period back. */
     if (kind == HF_REQUEST_ACQUIRE && run->period_ms)
-        job->period_ends_at = hf_time_add(
-            usage->context->now, hf_span_ms(hf_job_period_end_ms(run) -
-                                            usage->context->wall.ns / 1000000));
+        job->period_ends_at = hf_time_max(
+            job->period_ends_at,
+            hf_time_add(usage->context->now,
+                        hf_span_ms(hf_job_period_end_ms(run) -
+                                   usage->context->wall.ns / 1000000)));
     if (kind == HF_REQUEST_EXPECT || kind == HF_REQUEST_FORGET)
-        job->is_expected = kind == HF_REQUEST_EXPECT;
-    if (job->is_expected)
-        move_job(job, NULL);
-    else if (kind == HF_REQUEST_RELEASE &&
-             !hf_result_has_failed(&request->in.hold.result))
-        move_job(job, &job->charge->account->succeeded_jobs);
-    else
-        move_job(job, &job->charge->account->other_jobs);
+        job->is_expected = kind == HF_REQUEST_EXPECT &&
+                           request->in.acquire.every_ms != HF_EXPECT_OFF;
+    move_job(job, is_settled && !job->is_expected
+                      ? &job->charge->account->evictable_jobs
+                      : NULL);
     /* The record of a failed or lost run never expires, so it must go on
      * counting. */
-    if (job->list == &job->charge->account->other_jobs &&
-        kind != HF_REQUEST_FORGET)
+    if (!is_settled && !job->is_expected)
         hf_timers_set(&usage->timers, &job->charge->timer, HF_TIME_NEVER);
 }
 
-static bool has_written_job(const struct hf_request *request)
+/* A release without an outcome creates no record, but it ends a recorded run.
+ */
+static bool has_written_job(const struct usage *usage,
+                            const struct hf_request *request)
 {
-    return (request->answer == HF_ANSWER_DONE ||
-            request->answer == HF_ANSWER_GRANTED) &&
-           may_write_job(request) && !request->is_at_job_limit;
+    if ((request->answer != HF_ANSWER_DONE &&
+         request->answer != HF_ANSWER_GRANTED) ||
+        request->is_at_job_limit)
+        return false;
+    return may_write_job(request) || (request->kind == HF_REQUEST_RELEASE &&
+                                      find_job(usage, request->key));
 }
 
 void usage_update_exempt(struct usage *usage, const struct shard *shard,
@@ -350,9 +406,9 @@ void usage_update_exempt(struct usage *usage, const struct shard *shard,
 {
     struct charge *charge;
 
-    if (!has_written_job(request))
+    if (!has_written_job(usage, request))
         return;
-    charge = hf_table_find(&usage->charges, job_id(usage, request));
+    charge = find_job(usage, request->key);
     if (charge)
         update_job(usage, charge->account, shard, request);
 }
@@ -429,7 +485,7 @@ void usage_update(struct usage *usage, struct usage_account *account,
     if (request->answer != HF_ANSWER_DONE &&
         request->answer != HF_ANSWER_GRANTED)
         return;
-    if (has_written_job(request))
+    if (has_written_job(usage, request))
         update_job(usage, account, shard, request);
     switch (request->kind) {
     case HF_REQUEST_SESSION_OPEN:

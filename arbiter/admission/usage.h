@@ -35,9 +35,9 @@ enum usage_kind {
 struct usage_account {
     uint64_t id; /* a hash of the identity */
     uint64_t used[USAGES];
-    /* The jobs that are not expected, oldest first: those whose last run has
-     * succeeded, and the others. A list is initialized at its first use. */
-    TAILQ_HEAD(usage_jobs, usage_job) succeeded_jobs, other_jobs;
+    /* The jobs that may be evicted once their periods are over, oldest first.
+     * The list is initialized at its first use. */
+    TAILQ_HEAD(usage_jobs, usage_job) evictable_jobs;
 };
 
 /* To initialize this struct, set the first three members and zero the
@@ -59,14 +59,17 @@ const struct identity_limit *usage_check(const struct usage *usage,
 /*
  * If the request may create the record of a job, and the identity has as many
  * as it may, choose an old job whose record the caller must evict. Returns the
- * shard of that job, and writes its key to `key`; it is no longer counted.
- * Otherwise returns NULL. If room is needed and no job can make it, sets
- * request->is_at_job_limit.
+ * shard of that job, and writes its key to `key`; it is counted until
+ * usage_end_eviction. Otherwise returns NULL. If room is needed and no job can
+ * make it, sets request->is_at_job_limit.
  */
 const struct shard *usage_make_room(struct usage *usage,
                                     struct usage_account *account,
                                     struct hf_request *request,
                                     char key[HF_KEY_SIZE]);
+/* Handle the answer to an eviction. A record that has stayed goes on counting.
+ */
+void usage_end_eviction(struct usage *usage, const struct hf_request *request);
 /* Has the session with this lease reached HF_SESSION_HOLDS_MAX holds? */
 bool usage_session_is_full(const struct usage *usage,
                            const struct usage_account *account,

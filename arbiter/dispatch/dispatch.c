@@ -325,6 +325,8 @@ static void handle_answer(struct dispatcher *dispatcher,
 
     if (enrollment_handles(request) && enrollment_continue(dispatcher, pending))
         return;
+    if (request->kind == HF_REQUEST_FORGET && request->in.forget.evicts)
+        admission_end_eviction(dispatcher->admission, request);
     if (pending->ticket)
         admission_answered(dispatcher->admission, pending->ticket,
                            pending->shard, request);

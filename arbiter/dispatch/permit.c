@@ -134,7 +134,7 @@ int permit_request(const struct arbiter_context *context,
                            hf_request_row(request)->meaning);
         return 403;
     }
-    if ((names_class || is_personal ||
+    if ((names_class || is_personal || request->kind == HF_REQUEST_CRON_SYNC ||
          request->kind == HF_REQUEST_CLASS_LIST) &&
         policy_require(policy, error))
         return 503;

@@ -16,7 +16,7 @@
 /* Return whether the request must go to every cluster. This applies to the
  * requests about freezes, except for a read that names a key. A freeze blocks
  * grants below a key prefix. It is stored in all clusters, so that a key stays
- * frozen when it moves to another cluster. */
+ * frozen when it moves to another cluster. So are the lists of crontabs. */
 static bool is_for_all(const struct hf_request *request)
 {
     const struct hf_request_row *row = hf_request_row(request);
@@ -298,7 +298,7 @@ static bool merge_answer(struct hf_request *sum, const struct hf_request *part,
         return add_list(sum, part);
     if (part->kind == HF_REQUEST_JOB_LIST)
         return add_jobs(sum, part);
-    if (is_for_all(part))
+    if (is_for_all(part) && part->kind != HF_REQUEST_CRON_SYNC)
         return add_freezes(sum, part, clusters);
     return hf_request_merge(sum, part);
 }

@@ -233,8 +233,9 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
      * certain identities. */
     if (strcmp(identity, ARBITER_ANONYMOUS) == 0) {
         if (kind == HF_REQUEST_LIST || kind == HF_REQUEST_TRAIL ||
-            kind == HF_REQUEST_JOB_LIST || kind == HF_REQUEST_OUTPUT_SHOW ||
-            kind == HF_REQUEST_FORCE_LIST || kind == HF_REQUEST_FREEZE_LIST)
+            kind == HF_REQUEST_JOB_LIST || kind == HF_REQUEST_CRON_HOSTS ||
+            kind == HF_REQUEST_OUTPUT_SHOW || kind == HF_REQUEST_FORCE_LIST ||
+            kind == HF_REQUEST_FREEZE_LIST)
             return HF_ERR_OK;
         return hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
     }

@@ -27,6 +27,19 @@ void job_metrics_print_totals(const struct shard_list *shards,
     }
 }
 
+void job_metrics_print_hosts(const struct shard_list *shards, struct hf_buf *to)
+{
+    /* Every cluster has all lists. */
+    const struct hf_jobs_out *jobs = &shards->at->jobs.problems;
+
+    if (jobs->now_ms)
+        (void)hf_buf_printf(
+            to,
+            "holdfast_cron_hosts{state=\"silent\"} %" PRIu64 "\n"
+            "holdfast_cron_hosts{state=\"failing\"} %" PRIu64 "\n",
+            jobs->silent_hosts, jobs->failing_hosts);
+}
+
 static bool is_reserved(const struct hf_core_classes *classes, const char *key)
 {
     for (size_t i = 0; i < classes->count; i++) {

@@ -13,5 +13,8 @@ void job_metrics_print_totals(const struct shard_list *shards,
 void job_metrics_print_problems(const struct shard_list *shards,
                                 const struct hf_core_classes *classes,
                                 struct hf_buf *to);
+/* Print the samples of holdfast_cron_hosts. */
+void job_metrics_print_hosts(const struct shard_list *shards,
+                             struct hf_buf *to);
 
 #endif

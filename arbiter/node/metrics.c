@@ -317,9 +317,13 @@ enum hf_err metrics_print(const struct arbiter_node *node,
     metrics_head(to, "jobs", "gauge", "The number of jobs in each state.");
     job_metrics_print_totals(&node->shards, to);
     metrics_head(to, "job_failures", "gauge",
-                 "Failures in a row of a job that is failed, lost or overdue.");
+                 "Failures in a row of a job that has a problem.");
     job_metrics_print_problems(&node->shards,
                                &policy_classes(node->policy)->known, to);
+    metrics_head(to, "cron_hosts", "gauge",
+                 "Hosts that no longer send their jobs, or have a crontab line "
+                 "that cannot run.");
+    job_metrics_print_hosts(&node->shards, to);
     print_quotas(counters, to);
 
     metrics_one(to, "policy_version", "gauge",

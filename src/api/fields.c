@@ -348,6 +348,8 @@ static const struct hf_field job_info_fields[] = {
     JOB_INFO("failures_in_a_row", failures, U32),
     JOB_INFO("has_output", has_output, BOOL),
     JOB_INFO("cluster", cluster, TEXT),
+    JOB_INFO("schedule", schedule, TEXT),
+    JOB_INFO("next_ms", next_ms, I64),
     JOB_INFO("every_ms", due.every_ms, I64),
     JOB_INFO("ok_ms", due.ok_ms, I64),
     JOB_INFO("overdue", due.is_overdue, BOOL),
@@ -380,13 +382,54 @@ static const struct hf_field JOB_LIST_out[] = {
     MEMBER("total_failed", out.jobs.totals[HF_JOB_FAILED], U64, OPTIONAL),
     MEMBER("total_lost", out.jobs.totals[HF_JOB_LOST], U64, OPTIONAL),
     MEMBER("total_overdue", out.jobs.totals[HF_JOB_OVERDUE], U64, OPTIONAL),
+    MEMBER("total_removed", out.jobs.totals[HF_JOB_REMOVED], U64, OPTIONAL),
+    MEMBER("total_conflict", out.jobs.totals[HF_JOB_CONFLICT], U64, OPTIONAL),
     MEMBER("total_running", out.jobs.totals[HF_JOB_RUNNING], U64, OPTIONAL),
+    MEMBER("total_paused", out.jobs.totals[HF_JOB_PAUSED], U64, OPTIONAL),
+    MEMBER("total_new", out.jobs.totals[HF_JOB_NEW], U64, OPTIONAL),
     MEMBER("total_ok", out.jobs.totals[HF_JOB_OK], U64, OPTIONAL),
     MEMBER("total_retired", out.jobs.totals[HF_JOB_RETIRED], U64, OPTIONAL),
     MEMBER("now_ms", out.jobs.now_ms, I64, OPTIONAL),
     MEMBER("sealed", out.jobs.is_sealed, BOOL, OPTIONAL),
     MEMBER("moving", out.jobs.is_moving, BOOL, OPTIONAL),
     MEMBER("unrecorded", out.jobs.has_unrecorded, BOOL, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+const struct hf_field hf_cron_job_fields[] = {
+    HF_FIELD(struct hf_cron_job, key, TEXT, ALWAYS),
+    HF_FIELD_AS("class", struct hf_cron_job, class_name, TEXT, ALWAYS),
+    HF_FIELD(struct hf_cron_job, schedule, TEXT, OPTIONAL),
+    HF_FIELD(struct hf_cron_job, delay_ms, I64, OPTIONAL),
+    HF_FIELD(struct hf_cron_job, period_ms, I64, OPTIONAL),
+    HF_FIELD(struct hf_cron_job, until_success, BOOL, OPTIONAL),
+    HF_FIELD_AS("listed_ms", struct hf_cron_job, since_ms, I64, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field CRON_SYNC_in[] = {
+    HF_CRON_LIST_FIELDS(struct hf_request, in.cron.),
+    HF_FIELD_END,
+};
+#define CRON_SYNC_out nothing
+static const struct hf_field cron_host_fields[] = {
+    HF_FIELD_AS("host_id", struct hf_cron_host, id, TEXT, ALWAYS),
+    HF_FIELD(struct hf_cron_host, identity, TEXT, ALWAYS),
+    HF_FIELD(struct hf_cron_host, host, TEXT, ALWAYS),
+    HF_FIELD_AS("synced_ms", struct hf_cron_host, seen_ms, I64, ALWAYS),
+    HF_FIELD_AS("silent", struct hf_cron_host, is_silent, BOOL, OPTIONAL),
+    HF_FIELD(struct hf_cron_host, problem, TEXT, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field CRON_HOSTS_in[] = {
+    CLUSTER,
+    MEMBER("after", in.cron_hosts.after, TEXT, OPTIONAL),
+    MEMBER("troubled", in.cron_hosts.only_troubled, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field CRON_HOSTS_out[] = {
+    HF_FIELD_LIST_AS("cron_hosts", struct hf_request, out.cron_hosts.items,
+                     out.cron_hosts.count, ALWAYS, cron_host_fields),
+    MEMBER("more", out.cron_hosts.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 

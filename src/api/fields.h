@@ -107,4 +107,18 @@ extern const struct hf_field hf_policy_head_fields[];
         HF_FIELD_AS(prefix "uid", type, at uid, U32, OPTIONAL),                \
         HF_FIELD_AS(prefix "program", type, at program, TEXT, OPTIONAL)
 
+/* The fields of a struct hf_cron_list at `at`, on the wire and in the store. */
+extern const struct hf_field hf_cron_job_fields[];
+#define HF_CRON_LIST_FIELDS(type, at)                                          \
+    HF_FIELD_AS("host", type, at host, TEXT, ALWAYS),                          \
+        HF_FIELD_AS("machine", type, at machine, TEXT, OPTIONAL),              \
+        HF_FIELD_AS("user", type, at user, TEXT, OPTIONAL),                    \
+        HF_FIELD_AS("uid", type, at uid, U32, OPTIONAL),                       \
+        HF_FIELD_AS("part", type, at part, U32, OPTIONAL),                     \
+        HF_FIELD_AS("parts", type, at parts, U32, ALWAYS),                     \
+        HF_FIELD_AS("zone", type, at zone, TEXT, ALWAYS),                      \
+        HF_FIELD_AS("problem", type, at problem, TEXT, OPTIONAL),              \
+        HF_FIELD_LIST_AS("cron_jobs", type, at jobs, at job_count, OPTIONAL,   \
+                         hf_cron_job_fields)
+
 #endif

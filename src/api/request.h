@@ -23,6 +23,7 @@
 #include "api/enrollment.h"
 #include "api/key.h"
 #include "api/period.h"
+#include "api/schedule.h"
 #include "api/shard_map.h"
 #include "api/token.h"
 #include "base/err.h"
@@ -181,14 +182,18 @@ struct hf_job_run {
      * different sessions. If they are all zeros, the grant id is used. */
     uint8_t id[HF_GRANT_ID_SIZE];
     /* The period in which the job runs only once (api/period.h), or 0; and the
-     * beginning of the period that contains `started_ms`. */
+     * beginning of the period that contains `started_ms`. With `may_repeat`,
+     * that may instead be the job's last scheduled time, within
+     * HF_CRON_CATCH_UP_MS. */
     int64_t period_ms;
     int64_t period_start_ms;
-    /* Only a run that has succeeded uses up the period. */
+    /* Only a run that has succeeded uses up the period. Without a period: a
+     * success of this run counts for the runs that have one. */
     bool until_success;
     /* The same user on the same machine may run the job again in its period. */
     bool may_repeat;
-    /* A success of this run keeps the job from being overdue; see EXPECT. */
+    /* Without effect, since any success counts. Version 0.10.0 has sent and
+     * stored it. */
     bool is_expected;
     /* The run need not end to succeed; see HF_SERVICE_HEALTHY_MS. */
     bool is_service;
@@ -628,7 +633,8 @@ struct hf_acquire_in {
     bool has_succeeded; /* EXPECT: a run has just succeeded. */
     bool was_refused;   /* EXPECT: a run did not get the key. */
     uint32_t status;    /* NOT_STARTED: the exit status */
-    /* EXPECT: how often the job must succeed, from 1 s to HF_EXPECT_MAX_MS. */
+    /* EXPECT: how often the job must succeed, from 1 s to HF_EXPECT_MAX_MS, or
+     * HF_EXPECT_OFF. */
     int64_t every_ms;
 };
 struct hf_acquire_out {
@@ -850,6 +856,7 @@ struct hf_trail_out {
     char clusters[HF_MAP_LIST_SIZE];
 };
 
+#define HF_EXPECT_OFF INT64_C(-1)
 #define HF_EXPECT_MAX_MS (INT64_C(400) * 86400000)
 
 /*
@@ -888,29 +895,89 @@ struct hf_expectations {
 };
 struct hf_forget_in {
     bool dry_run;
-    /* Delete the job's record to make room for another, unless the job is
-     * expected or its period still lasts. Not on the wire. */
+    /* Delete the job's record to make room for another, if hf_job_may_evict
+     * allows that. If not, the answer is BUSY. Not on the wire. */
     bool evicts;
 };
 
-/* How a job is doing, the worst first; hf_job_state_of in core/job/job_status.h
- * decides. */
+enum {
+    HF_USER_SIZE = 33,
+    /* A user's jobs on one host are sent in up to HF_CRON_PARTS_MAX lists. */
+    HF_CRON_PARTS_MAX = 15,
+    HF_CRON_LIST_JOBS_MAX = 100
+};
+
+/* What the crontabs of one user on one host say about a job. */
+struct hf_cron_job {
+    char key[HF_KEY_SIZE];
+    char class_name[HF_CLASS_NAME_SIZE];
+    char schedule[HF_SCHEDULE_SIZE]; /* "" if the job is not watched */
+    int64_t delay_ms;  /* how long a run may sleep and wait before it starts */
+    int64_t period_ms; /* of --once-per, or 0 */
+    bool until_success;
+    /* Set by an arbiter: since when hosts have listed the job like this, in ms
+     * since 1970. It is 0 if the sender may not lock the key. */
+    int64_t since_ms;
+};
+
+/* The input of CRON_SYNC. A list is deleted if it has neither jobs nor a
+ * problem. */
+struct hf_cron_list {
+    char host[HF_HOST_SIZE];
+    char machine[HF_KEY_HASH_SIZE];
+    char user[HF_USER_SIZE];
+    uint32_t uid;
+    uint32_t part; /* from 0 */
+    uint32_t parts;
+    char zone[HF_ZONE_TEXT_SIZE];
+    char problem[HF_NOTE_SIZE]; /* why one of the lines cannot run, or "" */
+    struct hf_cron_job *jobs;   /* in the caller's memory */
+    size_t job_count;
+};
+
+/* One host in the answer to CRON_HOSTS. */
+struct hf_cron_host {
+    char id[HF_KEY_HASH_SIZE];
+    char identity[HF_IDENTITY_SIZE];
+    char host[HF_HOST_SIZE];
+    int64_t seen_ms; /* its last CRON_SYNC, in ms since 1970 */
+    bool is_silent;  /* It has sent none for 15 minutes in which the store
+                        served. */
+    char problem[HF_NOTE_SIZE]; /* that of one of its lists; not escaped */
+};
+struct hf_cron_hosts_in {
+    char after[HF_KEY_HASH_SIZE]; /* the last id of the previous page */
+    bool only_troubled; /* List only hosts that are silent or have a problem. */
+};
+struct hf_cron_hosts_out {
+    struct hf_cron_host *items; /* ordered by id */
+    size_t count;
+    bool more;
+};
+
+/* How a job is doing, the worst first; hf_job_status_of in
+ * core/job/job_status.h decides. */
 enum hf_job_state {
     HF_JOB_FAILED,
     HF_JOB_LOST,
     HF_JOB_OVERDUE,
+    HF_JOB_REMOVED,  /* No crontab has its line any more. */
+    HF_JOB_CONFLICT, /* Crontabs disagree about it. */
     HF_JOB_RUNNING,
+    HF_JOB_PAUSED,
+    HF_JOB_NEW, /* It is in a crontab, and has not run yet. */
     HF_JOB_OK,
     HF_JOB_RETIRED /* There is nothing to report; see FORGET. */
 };
 enum { HF_JOB_STATES = HF_JOB_RETIRED + 1 };
 extern const char *const hf_job_state_names[]; /* "failed", ..., NULL */
 /* The states that need a person, in the form of hf_jobs_in.states. */
-#define HF_JOB_PROBLEMS "failed,lost,overdue"
+#define HF_JOB_PROBLEMS "failed,lost,overdue,removed,conflict"
+#define HF_JOB_ALL_STATES HF_JOB_PROBLEMS ",running,paused,new,ok,retired"
 
 static inline bool hf_job_is_problem(int state)
 {
-    return state <= HF_JOB_OVERDUE;
+    return state < HF_JOB_RUNNING;
 }
 
 enum {
@@ -930,9 +997,12 @@ struct hf_job_info {
     int state;             /* enum hf_job_state */
     uint32_t failures;     /* how many runs in a row have failed or were lost */
     struct hf_cause cause; /* how the last run ended, or "" */
-    char why[384];         /* for a problem: a sentence about it; not escaped */
+    char why[384];         /* about a problem or a pause; not escaped */
     bool has_output;       /* OUTPUT_SHOW has the output of the last run. */
     struct hf_due due;
+    char schedule[HF_SCHEDULE_SIZE]; /* "" unless it is watched */
+    /* The next scheduled time that no period or freeze skips, or 0. */
+    int64_t next_ms;
     char cluster[HF_CLUSTER_NAME_SIZE];
     /* A keyed hash that stands for the key without revealing it. Not on the
      * wire. */
@@ -949,10 +1019,16 @@ struct hf_jobs_in {
     /* The host name or the identity of the last or the current run. */
     char host[HF_IDENTITY_SIZE];
     /* The states to list, separated by commas; "" means all but "retired". */
-    char states[64];
+    char states[96];
     char after[HF_KEY_SIZE]; /* the last key of the previous page */
     /* The most jobs in the answer; 0 means HF_JOBS_PAGE. Not on the wire. */
     uint32_t limit;
+    /* Set by an arbiter's own poll: how long the store has served without an
+     * outage; see core/cron/review.h. Not on the wire. */
+    struct hf_span served_for;
+    /* Without an arbiter: the jobs of this machine's crontabs, of any number
+     * and with their since_ms, or NULL. Not on the wire. */
+    const struct hf_cron_list *crontabs;
 };
 struct hf_jobs_out {
     struct hf_job_info *items; /* ordered by key */
@@ -969,6 +1045,10 @@ struct hf_jobs_out {
     /* Within the last day, a job ran without getting a record, because its
      * identity had too many. */
     bool has_unrecorded;
+    /* For an arbiter's own poll: how many hosts are silent, and how many others
+     * have a problem. Not on the wire. */
+    uint64_t silent_hosts;
+    uint64_t failing_hosts;
 };
 
 /* The input of OUTPUT_PUT, and the answer to OUTPUT_SHOW. */
@@ -1202,6 +1282,8 @@ struct hf_request {
         struct hf_trail_in trail;
         struct hf_forget_in forget;
         struct hf_jobs_in jobs;
+        struct hf_cron_list cron;
+        struct hf_cron_hosts_in cron_hosts;
         struct hf_job_copies copies; /* JOB_IMPORT; in the caller's memory */
         struct hf_force_in force;
         struct hf_freeze_in freeze;
@@ -1258,6 +1340,7 @@ struct hf_request {
         struct hf_trail_out trail;
         struct hf_expectations expected;
         struct hf_jobs_out jobs;
+        struct hf_cron_hosts_out cron_hosts;
         struct hf_job_output output;
         struct hf_job_copies copies;
         struct hf_force_out forces;

@@ -28,6 +28,10 @@ void hf_wire_clear(struct hf_request *request)
     } else if (request->kind == HF_REQUEST_JOB_IMPORT) {
         free(request->in.copies.items);
         request->in.copies = (struct hf_job_copies){0};
+    } else if (request->kind == HF_REQUEST_CRON_SYNC) {
+        free(request->in.cron.jobs);
+        request->in.cron.jobs = NULL;
+        request->in.cron.job_count = 0;
     }
     hf_request_clear(request);
 }

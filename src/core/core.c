@@ -78,6 +78,9 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.freeze.value);
         hf_value_clear(&op->u.freeze.epoch);
         hf_value_clear(&op->u.freeze.action);
+        hf_value_clear(&op->u.freeze.past);
+    } else if (op->kind == &hf_op_job_list) {
+        free(op->u.job_list.past_freezes.list);
     } else if (op->kind == &hf_op_enrollment) {
         hf_value_clear(&op->u.enrollment.value);
         hf_value_clear(&op->u.enrollment.host);

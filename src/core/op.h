@@ -283,11 +283,24 @@ struct hf_op {
         struct {
             bool lists[HF_JOB_STATES]; /* the states that are listed */
             bool has_reread_seal;
-            uint64_t revision; /* that the index must reach */
-            struct hf_time give_up_at;
+            struct hf_index_wait wait;
+            struct hf_freezes past_freezes;
             size_t capacity;          /* of the answer's list */
             char cursor[HF_KEY_SIZE]; /* the next key to examine */
         } job_list;
+        struct {
+            struct hf_index_wait wait;
+            size_t next; /* the job of the list whose record is marked next */
+            unsigned retries;
+            char paths[HF_CRON_PARTS_MAX][HF_CRON_PATH_SIZE];
+        } cron_sync;
+        struct hf_index_wait cron_hosts;
+        struct {
+            char key[HF_KEY_SIZE];        /* of the job that is changed */
+            char path[HF_CRON_PATH_SIZE]; /* of the list that is changed */
+            size_t next;                  /* the next listing of that list */
+            uint64_t revision; /* of the record, as the index had it */
+        } cron_review;
         struct {
             char after[HF_KEY_SIZE]; /* the last key that was loaded */
             size_t next;             /* the entry whose lease is checked */
@@ -311,6 +324,7 @@ struct hf_op {
             struct hf_value value;
             struct hf_value epoch;
             struct hf_value action;
+            struct hf_value past;
             unsigned retries;
         } freeze;
         struct {
@@ -390,6 +404,7 @@ struct hf_core {
     struct hf_memo memo;
     struct hf_job_index jobs;
     struct hf_lost_shares lost_shares;
+    struct hf_time cron_review_at; /* No review starts before this time. */
     struct {
         bool is_running;
         struct hf_time next_at;    /* No sweep starts before this time. */

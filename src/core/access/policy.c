@@ -241,15 +241,44 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
     return NULL;
 }
 
+static bool admits_client(const struct hf_op *op, const struct hf_class *class)
+{
+    const char *names = op->request->caller.names;
+
+    return !class->allow[0] || (names && hf_names_match(class->allow, names));
+}
+
+/* Return the class that keeps `class` from locking the key, or NULL. */
+static const struct hf_class *find_reserver(const struct hf_core *core,
+                                            const struct hf_class *class,
+                                            const char *key)
+{
+    if (!core->options.in_arbiter || hf_names_match(class->reserves, key))
+        return NULL;
+    for (size_t i = 0; i < core->classes->count; i++) {
+        if (hf_names_match(core->classes->list[i]->reserves, key))
+            return core->classes->list[i];
+    }
+    return NULL;
+}
+
+bool hf_policy_may_lock(const struct hf_op *op, const char *class_name,
+                        const char *key)
+{
+    const struct hf_class *class = hf_policy_find_class(op->core, class_name);
+
+    return class && admits_client(op, class) &&
+           !find_reserver(op->core, class, key) &&
+           !hf_key_is_of_other(key, op->request->caller.identity);
+}
+
 /*
  * Check that the class's `allow` list admits the client. The result does not
  * depend on the key, so it reveals nothing about the key.
  */
 static bool allows_client(struct hf_op *op, const struct hf_class *class)
 {
-    const char *names = op->request->caller.names;
-
-    if (!class->allow[0] || (names && hf_names_match(class->allow, names)))
+    if (admits_client(op, class))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "you are not among those who may lock with class %s (allow)",
@@ -263,21 +292,15 @@ static bool allows_client(struct hf_op *op, const struct hf_class *class)
  */
 static bool allows_key(struct hf_op *op, const struct hf_class *class)
 {
-    const struct hf_core_classes *classes = op->core->classes;
-    const char *key = op->request->key;
+    const struct hf_class *reserver =
+        find_reserver(op->core, class, op->request->key);
 
-    if (!op->core->options.in_arbiter || hf_names_match(class->reserves, key))
-        return true;
-    for (size_t i = 0; i < classes->count; i++) {
-        if (!hf_names_match(classes->list[i]->reserves, key))
-            continue;
+    if (reserver)
         hf_op_fail(
             op, HF_ERR_DENIED,
             "this key is reserved for class %s; use that class or another key",
-            classes->list[i]->name);
-        return false;
-    }
-    return true;
+            reserver->name);
+    return !reserver;
 }
 
 bool hf_policy_shows_class(const struct hf_op *op, const struct hf_class *class)

@@ -102,6 +102,11 @@ bool hf_policy_allows_forget(struct hf_op *op);
  */
 bool hf_policy_may_retire_any(const struct hf_op *op);
 
+/* In an arbiter: return whether the client has the right to lock `key` with
+ * this class. */
+bool hf_policy_may_lock(const struct hf_op *op, const char *class_name,
+                        const char *key);
+
 /* Return the class with this name, or NULL. */
 const struct hf_class *hf_policy_find_class(const struct hf_core *core,
                                             const char *name);

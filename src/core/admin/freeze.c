@@ -8,6 +8,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/field.h"
 #include "base/utc.h"
@@ -71,6 +72,34 @@ enum hf_err hf_freezes_decode(const struct hf_record *found,
     free(freezes->list);
     *freezes = read;
     return HF_ERR_OK;
+}
+
+enum hf_err hf_freezes_decode_past(const struct hf_record *found,
+                                   struct hf_freezes *past)
+{
+    enum hf_err err = HF_ERR_OK;
+
+    if (found)
+        err = hf_field_decode(record_fields, found->value.data,
+                              found->value.size, past, NULL);
+    past->version = HF_RECORD_VERSION;
+    return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
+}
+
+int64_t hf_freezes_end(const struct hf_freezes *freezes, const char *key,
+                       int64_t from_ms, int64_t to_ms)
+{
+    int64_t end_ms = 0;
+
+    for (size_t i = 0; i < freezes->count; i++) {
+        const struct hf_freeze *freeze = &freezes->list[i];
+
+        if (freeze->since_wall_ms <= to_ms &&
+            freeze->until_wall_ms > MAX(from_ms, end_ms) &&
+            hf_key_is_below(key, freeze->prefix))
+            end_ms = freeze->until_wall_ms;
+    }
+    return end_ms;
 }
 
 enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,

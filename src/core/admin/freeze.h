@@ -15,6 +15,9 @@ struct hf_core;
 struct hf_op;
 
 #define HF_PATH_FREEZES HF_PATH_ROOT "freezes"
+/* The freezes that were lifted or replaced, or dropped after their end, in the
+ * same format and oldest first. They tell a skipped run from a missed one. */
+#define HF_PATH_PAST_FREEZES HF_PATH_ROOT "past-freezes"
 
 /*
  * The decoded list of freezes. Initialize it with zeros. The owner frees
@@ -34,6 +37,16 @@ struct hf_freezes {
 enum hf_err hf_freezes_decode(const struct hf_record *found,
                               struct hf_freezes *freezes,
                               struct hf_error *error);
+
+/* Like hf_freezes_decode, for the past freezes: a record that cannot be parsed
+ * gives an empty list. *past must be empty. */
+enum hf_err hf_freezes_decode_past(const struct hf_record *found,
+                                   struct hf_freezes *past);
+
+/* Return the latest end of the freezes that cover `key` at some moment from
+ * `from_ms` to `to_ms`, or 0 if none does. Times are in ms since 1970. */
+int64_t hf_freezes_end(const struct hf_freezes *freezes, const char *key,
+                       int64_t from_ms, int64_t to_ms);
 
 /*
  * Encode the list as the value of its record. Errors: NOMEM, USAGE (the list is

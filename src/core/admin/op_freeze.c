@@ -15,7 +15,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "base/array.h"
 #include "core/access/policy.h"
 #include "core/admin/action.h"
 #include "core/admin/freeze.h"
@@ -24,7 +26,7 @@
 #include "core/trace.h"
 
 enum { START, READ, WRITE };
-enum { READ_EPOCH, READ_FREEZES };
+enum { READ_EPOCH, READ_FREEZES, READ_PAST };
 enum { RETRIES_MAX = 24 };
 
 static int64_t now_ms(const struct hf_op *op)
@@ -78,6 +80,7 @@ static void freeze_start(struct hf_op *op)
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
     (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_FREEZES);
+    (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_PAST_FREEZES);
     op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
@@ -183,6 +186,52 @@ static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
     return HF_ERR_OK;
 }
 
+/* Add to `past` the freezes that apply() will take off the list. Errors: NOMEM.
+ */
+static enum hf_err add_ended(const struct hf_op *op,
+                             const struct hf_freezes *freezes,
+                             struct hf_freezes *past)
+{
+    size_t capacity = past->count;
+
+    for (size_t i = 0; i < freezes->count; i++) {
+        struct hf_freeze one = freezes->list[i];
+
+        if (one.until_wall_ms > now_ms(op) &&
+            strcmp(one.prefix, op->request->key) != 0)
+            continue;
+        if (!HF_ARRAY_RESERVE(past->list, past->count, capacity))
+            return HF_ERR_NOMEM;
+        one.until_wall_ms = MIN(one.until_wall_ms, now_ms(op));
+        one.by[0] = one.why[0] = '\0';
+        past->list[past->count++] = one;
+    }
+    return HF_ERR_OK;
+}
+
+/* Encode as many of the latest past freezes as fit into a record. Errors:
+ * NOMEM. */
+static enum hf_err encode_past(struct hf_op *op,
+                               const struct hf_freezes *freezes)
+{
+    struct hf_freezes past = {0}, latest;
+    enum hf_err err =
+        hf_freezes_decode_past(hf_txn_record(&op->txn, READ_PAST), &past);
+
+    if (!err)
+        err = add_ended(op, freezes, &past);
+    latest = past;
+    if (!err)
+        err = hf_freezes_encode(&latest, &op->u.freeze.past);
+    while (err == HF_ERR_USAGE && latest.count) {
+        latest.list++;
+        latest.count--;
+        err = hf_freezes_encode(&latest, &op->u.freeze.past);
+    }
+    free(past.list);
+    return err;
+}
+
 static void write_records(struct hf_op *op, bool is_empty)
 {
     const struct hf_seal *seal = &op->core->seal;
@@ -197,6 +246,8 @@ static void write_records(struct hf_op *op, bool is_empty)
     else
         hf_txn_put(&op->txn, HF_THEN, HF_PATH_FREEZES, op->u.freeze.value.text,
                    op->u.freeze.value.size, 0);
+    hf_txn_put(&op->txn, HF_THEN, HF_PATH_PAST_FREEZES, op->u.freeze.past.text,
+               op->u.freeze.past.size, 0);
     hf_txn_put(&op->txn, HF_THEN, HF_PATH_ACTION, op->u.freeze.action.text,
                op->u.freeze.action.size, 0);
     op->state = WRITE;
@@ -227,9 +278,11 @@ static enum hf_err encode_action(struct hf_op *op)
 static void change(struct hf_op *op, struct hf_freezes *freezes)
 {
     const struct hf_record *found = hf_txn_record(&op->txn, READ_EPOCH);
-    enum hf_err err = apply(op, freezes);
+    enum hf_err err = encode_past(op, freezes);
     struct hf_epoch_record epoch;
 
+    if (!err)
+        err = apply(op, freezes);
     if (!err)
         err = hf_freezes_encode(freezes, &op->u.freeze.value);
     if (err == HF_ERR_USAGE || (!err && !leaves_room(op)))

@@ -25,19 +25,6 @@ void hf_job_drop_future_starts(struct hf_job *job, int64_t now_ms)
         job->success_started_ms = 0;
 }
 
-void hf_job_correct_starts(struct hf_job *job, int64_t offset_ms)
-{
-    int64_t step_ms = job->clock_offset_ms - offset_ms;
-    int64_t *started_ms = &job->counted.run.started_ms;
-
-    if (!job->clock_offset_ms || step_ms <= HF_CLOCK_TOLERANCE_MS ||
-        *started_ms <= step_ms)
-        return;
-    *started_ms -= step_ms;
-    job->success_started_ms = MIN(job->success_started_ms, *started_ms);
-    job->clock_offset_ms = offset_ms;
-}
-
 /*
  * Return whether `run` repeats the run that its owner had in the same period. A
  * run of a later period does not tell us who had this one.
@@ -45,8 +32,12 @@ void hf_job_correct_starts(struct hf_job *job, int64_t offset_ms)
 static bool is_repeat_by_owner(const struct hf_job_run *counted,
                                const struct hf_job_run *run)
 {
+    /* For a late start, period_start_ms lies whole periods further back. */
+    int64_t elapsed_ms =
+        (run->started_ms - run->period_start_ms) % run->period_ms;
+
     return run->owner && run->owner == counted->owner &&
-           counted->started_ms < run->period_start_ms + run->period_ms;
+           counted->started_ms < run->started_ms - elapsed_ms + run->period_ms;
 }
 
 /* A start of 0 is none, also for a machine whose clock says 1970. */
@@ -118,6 +109,17 @@ void hf_job_lose_run(struct hf_job *job)
     job->healthy_ms = 0;
 }
 
+void hf_job_retire(struct hf_job *job, bool is_running, int64_t now_ms)
+{
+    if (!is_running)
+        hf_job_lose_run(job);
+    job->expected_by[0] = job->output[0] = '\0';
+    job->failures = 0;
+    job->listed_ms = 0;
+    job->is_removed = false;
+    job->due = (struct hf_due){.since_ms = now_ms, .is_forgotten = true};
+}
+
 struct hf_job_start hf_job_start_of(const struct hf_holder *who)
 {
     struct hf_job_start start = {
@@ -143,10 +145,10 @@ void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
     if (who->run.period_ms && !is_same_run(&job->counted.run, &who->run)) {
         job->counted_before = job->counted;
         job->counted = start;
-        job->clock_offset_ms =
-            who->since_steady_ms
-                ? MAX(who->since_wall_ms - who->since_steady_ms, 0)
-                : 0;
+        /* A repeat by the owner may claim an earlier start, which must not
+         * reopen a period. */
+        job->counted.run.started_ms =
+            MAX(who->run.started_ms, job->counted_before.run.started_ms);
     }
 }
 
@@ -161,7 +163,8 @@ static void end_counted_run(struct hf_job *job, const struct hf_result *result)
     struct hf_job_run *counted = &job->counted.run;
 
     if (has_succeeded(result))
-        job->success_started_ms = counted->started_ms;
+        job->success_started_ms =
+            MAX(job->success_started_ms, counted->started_ms);
     if (result->ending == HF_ENDING_NOT_STARTED)
         job->counted = job->counted_before;
     else
@@ -183,7 +186,11 @@ static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
         return;
     }
     job->failures = 0;
-    if (job->due.every_ms && run->who.run.is_expected) {
+    /* Nobody has checked the clock of a run without a period. */
+    if (run->who.run.until_success && !run->who.run.period_ms)
+        job->success_started_ms =
+            MAX(job->success_started_ms, MIN(run->who.run.started_ms, now_ms));
+    if (job->due.every_ms) {
         job->due.ok_ms = now_ms;
         job->due.tried_ms = 0;
     }
@@ -218,13 +225,13 @@ int64_t hf_job_period_end_ms(const struct hf_job_run *run)
 
 bool hf_job_may_evict(const struct hf_job *job, int64_t now_ms)
 {
-    return !job->due.every_ms &&
+    return !job->due.every_ms && !job->listed_ms && !job->failures &&
+           !job->unfinished.run.started_ms &&
            hf_job_period_end_ms(&job->counted.run) <= now_ms;
 }
 
 bool hf_job_has_expired(const struct hf_job *job, int64_t now_ms)
 {
-    return hf_job_may_evict(job, now_ms) && !job->failures &&
-           !job->unfinished.run.started_ms &&
+    return hf_job_may_evict(job, now_ms) &&
            job->written_ms + HF_JOB_KEPT_MS < now_ms;
 }

@@ -39,9 +39,6 @@ struct hf_job {
     struct hf_job_start counted_before;
     /* The start of the last run with a period that has succeeded, or 0. */
     int64_t success_started_ms;
-    /* Without an arbiter: the wall clock minus the steady clock when the last
-     * run with a period was granted; see hf_job_correct_starts. Otherwise 0. */
-    int64_t clock_offset_ms;
 
     /* The last run that reported how it ended, or that a later run found to be
      * lost; a lost run has no result. Only `who`, `token`, `created`, `age_ms`
@@ -57,6 +54,12 @@ struct hf_job {
      * said so. due.age_ms and due.is_overdue are not stored. */
     struct hf_due due;
     char expected_by[HF_KEY_HASH_SIZE];
+
+    /* When a host first listed the job in a CRON_SYNC, or 0. FORGET clears it.
+     */
+    int64_t listed_ms;
+    /* No host has listed the job for a while; see core/cron/review.h. */
+    bool is_removed;
 
     /* The end of what `last` has printed, if it failed; see op_output.c. */
     char output[HF_OUTPUT_SIZE];
@@ -90,15 +93,6 @@ static inline bool hf_job_needs_sync(const struct hf_job_run *run)
  */
 void hf_job_drop_future_starts(struct hf_job *job, int64_t now_ms);
 
-/*
- * Move the latest start back by as much as the wall clock has been set back
- * since, if that is more than HF_CLOCK_TOLERANCE_MS. Otherwise a run that a
- * fast clock has dated tomorrow would count for tomorrow. `offset_ms` is the
- * wall clock minus the steady clock now. A reboot only raises it, so a start is
- * never moved too far.
- */
-void hf_job_correct_starts(struct hf_job *job, int64_t offset_ms);
-
 /* Return whether `run` must be skipped, because its period has had its run. */
 bool hf_job_is_duplicate(const struct hf_job *job,
                          const struct hf_job_run *run);
@@ -116,6 +110,13 @@ void hf_job_set_lost(struct hf_job *job, const struct hf_job_start *start);
 /* Record that the unfinished run, if there is one, is lost. */
 void hf_job_lose_run(struct hf_job *job);
 
+/*
+ * Dismiss the job's failures, and expect it no more. A run that is still going
+ * on stays in the record, so that its failure is reported. So do the starts,
+ * so that the job's period is not reopened.
+ */
+void hf_job_retire(struct hf_job *job, bool is_running, int64_t now_ms);
+
 /* Record that `who`, which must be no duplicate, is granted the key. */
 void hf_job_grant(struct hf_job *job, const struct hf_holder *who);
 
@@ -131,11 +132,12 @@ void hf_job_end(struct hf_job *job, const struct hf_hold_info *run,
 int64_t hf_job_period_end_ms(const struct hf_job_run *run);
 
 /* Return whether the record may be deleted to make room for another: the job is
- * not expected, and its period is over. */
+ * neither expected nor listed, its period is over, and it has neither a failure
+ * nor a run that is unfinished or lost. */
 bool hf_job_may_evict(const struct hf_job *job, int64_t now_ms);
 
-/* Return whether the record may be evicted, is older than HF_JOB_KEPT_MS, and
- * has neither a failure nor a run that is unfinished or lost. */
+/* Return whether the record may be evicted, and is older than HF_JOB_KEPT_MS.
+ */
 bool hf_job_has_expired(const struct hf_job *job, int64_t now_ms);
 
 #endif

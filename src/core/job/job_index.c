@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "base/array.h"
+#include "base/words.h"
 #include "core/op.h"
 
 #define PATH_HOLDS HF_PATH_ROOT "hold/"
@@ -16,28 +17,28 @@
  * the changes of many commits for one step. */
 #define PAGE_PAUSE hf_span_ms(1)
 #define WATCH_PAUSE hf_span_ms(20)
+#define WAIT_PAUSE hf_span_ms(5)
 
-/* After LOAD, an arbiter stays in WATCH. A tool goes through the others. */
-enum { LOAD, WATCH, CHECK_LEASES, READ_SHARE, CHECK_SHARE, READ_ENDED_SHARES };
+/* After LOAD and LOAD_CRON, an arbiter stays in WATCH. A tool goes through the
+ * others. */
+enum {
+    LOAD,
+    LOAD_CRON,
+    WATCH,
+    CHECK_LEASES,
+    READ_SHARE,
+    CHECK_SHARE,
+    READ_ENDED_SHARES
+};
 enum { READ_JOBS, READ_HOLDS };
-enum { PAGE = 256 };
+enum { PAGE = 256, CRON_PAGE = 16 };
 
 /* ---- the entries --------------------------------------------------------- */
 
 size_t hf_job_index_seek(const struct hf_job_index *index, const char *key)
 {
-    size_t low = 0;
-    size_t high = index->count;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (strcmp(index->entries[middle]->key, key) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return hf_array_seek(index->entries, index->count,
+                         offsetof(struct hf_job_entry, key), key);
 }
 
 bool hf_job_entry_is_held(const struct hf_job_entry *entry)
@@ -80,6 +81,7 @@ void hf_job_index_clear(struct hf_job_index *index)
     index->entries = NULL;
     index->count = index->capacity = 0;
     index->is_loaded = false;
+    hf_cron_index_clear(&index->cron);
 }
 
 /* Copy what follows `prefix` in the record's path. Returns false if the path
@@ -104,14 +106,12 @@ static struct hf_job_entry *find(const struct hf_job_index *index,
     return index->entries[*at];
 }
 
-/* Copy `text` to *room, advance *room past it, and return the copy. */
-static const char *append(char **room, const char *text)
+struct hf_job_entry *hf_job_index_find(const struct hf_job_index *index,
+                                       const char *key)
 {
-    size_t size = strlen(text) + 1;
-    char *copy = memcpy(*room, text, size);
+    size_t at;
 
-    *room += size;
-    return copy;
+    return find(index, key, &at);
 }
 
 /* Make an entry without a holder. This strips `job` of what the entry does not
@@ -123,6 +123,7 @@ static struct hf_job_entry *new_entry(struct hf_job *job)
     char hosts[2 * (HF_HOST_SIZE + HF_IDENTITY_SIZE) + 1];
     char programs[2 * HF_PROGRAM_SIZE + 1];
     bool has_output = job->output[0];
+    struct hf_job_facts facts = hf_job_facts_of(job);
     struct hf_value record = {.text = NULL};
     struct hf_job_entry *entry;
 
@@ -139,11 +140,11 @@ static struct hf_job_entry *new_entry(struct hf_job *job)
     if (entry) {
         char *room = entry->key;
 
-        (void)append(&room, job->last.key);
-        entry->hosts = append(&room, hosts);
-        entry->programs = append(&room, programs);
-        entry->record = append(&room, record.text);
-        entry->facts = hf_job_facts_of(job);
+        (void)hf_pack_text(&room, job->last.key);
+        entry->hosts = hf_pack_text(&room, hosts);
+        entry->programs = hf_pack_text(&room, programs);
+        entry->record = hf_pack_text(&room, record.text);
+        entry->facts = facts;
         entry->has_output = has_output;
         memcpy(entry->run_id, unfinished->run.id, HF_GRANT_ID_SIZE);
     }
@@ -166,6 +167,7 @@ static bool put_entry(struct hf_core *core, struct hf_job *job,
         return false;
     entry->changed = changed;
     entry->due_seen_at = core->now;
+    entry->listed_at = core->now;
     old = find(index, entry->key, &at);
     if (old) {
         memcpy(entry->holder_run_id, old->holder_run_id, HF_GRANT_ID_SIZE);
@@ -173,6 +175,8 @@ static bool put_entry(struct hf_core *core, struct hf_job *job,
         if (old->facts.due.ok_ms == job->due.ok_ms &&
             old->facts.due.since_ms == job->due.since_ms)
             entry->due_seen_at = old->due_seen_at;
+        if (old->facts.listed_ms)
+            entry->listed_at = old->listed_at;
         free(old);
     } else {
         memmove(&index->entries[at + 1], &index->entries[at],
@@ -237,6 +241,26 @@ static bool change_hold(struct hf_core *core, const struct hf_change *change)
         entry->holder_lease = change->record.lease;
     }
     return err != HF_ERR_NOMEM;
+}
+
+bool hf_job_index_add_crontabs(struct hf_core *core,
+                               const struct hf_cron_list *list)
+{
+    const struct hf_cron_record record = {.list = *list};
+
+    for (size_t i = 0; i < list->job_count; i++) {
+        const char *key = list->jobs[i].key;
+        struct hf_job job = {.version = HF_RECORD_VERSION};
+        struct hf_job_facts *facts;
+
+        memcpy(job.last.key, key, sizeof(job.last.key));
+        if (!hf_job_index_find(&core->jobs, key) && !put_entry(core, &job, 0))
+            return false;
+        facts = &core->jobs.entries[hf_job_index_seek(&core->jobs, key)]->facts;
+        facts->listed_ms = facts->due.is_forgotten ? facts->due.since_ms
+                                                   : list->jobs[i].since_ms;
+    }
+    return hf_cron_index_put(&core->jobs.cron, HF_PATH_CRON, &record) != NULL;
 }
 
 /* ---- shared runs --------------------------------------------------------- */
@@ -327,6 +351,33 @@ static void read_page(struct hf_op *op)
     hf_txn_range(&op->txn, HF_THEN, HF_PATH_JOBS, op->paths.job, PAGE);
     hf_txn_range(&op->txn, HF_THEN, PATH_HOLDS, op->paths.hold, PAGE);
     hf_op_send(op, &op->txn.send);
+}
+
+static void read_cron_page(struct hf_op *op)
+{
+    hf_txn_begin(&op->txn);
+    hf_txn_range(&op->txn, HF_THEN, HF_PATH_CRON, op->u.job_loader.after,
+                 CRON_PAGE);
+    hf_op_send(op, &op->txn.send);
+}
+
+/* Returns false if out of memory. */
+static bool take_cron_page(struct hf_op *op)
+{
+    const struct hf_action_result *lists = hf_txn_list_of(&op->txn, 0);
+    struct hf_job_index *index = &op->core->jobs;
+
+    for (size_t i = 0; i < lists->record_count; i++) {
+        const struct hf_change put = {.record = lists->records[i]};
+
+        if (!hf_cron_index_apply(&index->cron, &put, op->core->now))
+            return false;
+    }
+    index->is_loaded =
+        !hf_range_goes_on(lists, op->u.job_loader.after, HF_KEY_SIZE);
+    index->loaded_revision = op->txn.send.store.revision;
+    pause_before(op, index->is_loaded ? WATCH : LOAD_CRON, PAGE_PAUSE);
+    return true;
 }
 
 static void watch(struct hf_op *op)
@@ -478,9 +529,8 @@ static bool take_page(struct hf_op *op)
     if (taken < jobs->record_count || jobs->count > jobs->record_count) {
         pause_before(op, LOAD, PAGE_PAUSE);
     } else if (op->core->options.in_arbiter) {
-        index->is_loaded = true;
-        index->loaded_revision = op->txn.send.store.revision;
-        pause_before(op, WATCH, PAGE_PAUSE);
+        after[0] = '\0';
+        pause_before(op, LOAD_CRON, PAGE_PAUSE);
     } else {
         check_next_lease(op);
     }
@@ -494,7 +544,9 @@ static bool take_changes(struct hf_op *op)
     const struct hf_store_request *store = &op->txn.send.store;
 
     for (size_t i = 0; i < store->change_count; i++) {
-        if (!change_job(op->core, &store->changes[i]))
+        if (!change_job(op->core, &store->changes[i]) ||
+            !hf_cron_index_apply(&op->core->jobs.cron, &store->changes[i],
+                                 op->core->now))
             return false;
     }
     for (size_t i = 0; i < store->change_count; i++) {
@@ -513,6 +565,8 @@ static bool take_answer(struct hf_op *op)
     switch (op->state) {
     case LOAD:
         return take_page(op);
+    case LOAD_CRON:
+        return take_cron_page(op);
     case WATCH:
         return take_changes(op);
     case CHECK_LEASES:
@@ -550,6 +604,8 @@ static void go_on(struct hf_op *op)
 {
     if (op->state == WATCH)
         watch(op);
+    else if (op->state == LOAD_CRON)
+        read_cron_page(op);
     else
         read_page(op);
 }
@@ -572,8 +628,11 @@ void hf_job_index_open(struct hf_core *core,
         return;
     if (index->loader)
         end_loader(index->loader);
-    if (is_outdated || !index->is_loaded)
+    if (is_outdated || !index->is_loaded) {
         hf_job_index_clear(index);
+        memcpy(index->cron.hash_key, core->options.session_key_at,
+               sizeof(index->cron.hash_key));
+    }
     index->identity = *identity;
     index->epoch = core->seal.epoch;
     index->error.code = HF_ERR_OK;
@@ -586,7 +645,7 @@ void hf_job_index_open(struct hf_core *core,
     go_on(index->loader);
 }
 
-bool hf_job_index_has(const struct hf_core *core, uint64_t revision)
+static bool has_revision(const struct hf_core *core, uint64_t revision)
 {
     const struct hf_job_index *index = &core->jobs;
 
@@ -594,4 +653,29 @@ bool hf_job_index_has(const struct hf_core *core, uint64_t revision)
         return index->is_loaded;
     return index->is_loaded && index->revision >= revision &&
            index->revision >= index->loaded_revision;
+}
+
+struct hf_index_wait hf_index_wait_for_answer(const struct hf_op *op)
+{
+    return (struct hf_index_wait){
+        .revision = op->txn.send.store.revision,
+        .give_up_at =
+            hf_time_add(op->core->now, op->core->options.answer_limit),
+    };
+}
+
+bool hf_job_index_require(struct hf_op *op, const struct hf_index_wait *wait)
+{
+    const struct hf_core *core = op->core;
+
+    if (has_revision(core, wait->revision))
+        return true;
+    if (core->jobs.error.code)
+        hf_op_fail_with(op, &core->jobs.error);
+    else if (hf_time_reached(wait->give_up_at, core->now))
+        hf_op_fail(op, HF_ERR_UNAVAILABLE,
+                   "the jobs are still being read from the store; try again");
+    else
+        hf_op_wake_at(op, hf_time_add(core->now, WAIT_PAUSE));
+    return false;
 }

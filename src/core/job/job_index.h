@@ -22,6 +22,9 @@ struct hf_job_entry {
     bool has_output;
     /* When the index first had the time from which facts.due counts. */
     struct hf_time due_seen_at;
+    /* When the job was last seen in a list, or else first had facts.listed_ms.
+     */
+    struct hf_time listed_at;
     uint64_t changed; /* the revision of the record's last change */
     /* The run ids of the unfinished run, and of the exclusive holder. */
     uint8_t run_id[HF_GRANT_ID_SIZE];
@@ -41,6 +44,7 @@ struct hf_job_index {
     struct hf_job_entry **entries; /* ordered by key */
     size_t count;
     size_t capacity;
+    struct hf_cron_index cron;
     bool is_loaded;
     /* Once it is loaded, the index has all changes up to this revision. */
     uint64_t revision;
@@ -62,8 +66,30 @@ struct hf_job_index {
 void hf_job_index_open(struct hf_core *core,
                        const struct hf_store_identity *identity);
 
-/* Return whether the index is complete, and not older than `revision`. */
-bool hf_job_index_has(const struct hf_core *core, uint64_t revision);
+/* What an operation waits for before it uses the index. */
+struct hf_index_wait {
+    uint64_t revision;
+    struct hf_time give_up_at;
+};
+
+/* Return a wait for the revision at which the store has just answered `op`. */
+struct hf_index_wait hf_index_wait_for_answer(const struct hf_op *op);
+
+/*
+ * Return true if the index is complete, and not older than that revision.
+ * Otherwise the operation has failed, or its timer is set so that it can ask
+ * again.
+ */
+bool hf_job_index_require(struct hf_op *op, const struct hf_index_wait *wait);
+
+/* Without an arbiter: make the loaded index look as if `list` had been synced.
+ * Returns false if out of memory. */
+bool hf_job_index_add_crontabs(struct hf_core *core,
+                               const struct hf_cron_list *list);
+
+/* Return the entry of `key`, or NULL. */
+struct hf_job_entry *hf_job_index_find(const struct hf_job_index *index,
+                                       const char *key);
 
 /* Return the position of the first entry whose key is not less than `key`. */
 size_t hf_job_index_seek(const struct hf_job_index *index, const char *key);

@@ -4,15 +4,47 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/duration.h"
+#include "base/utc.h"
+#include "base/words.h"
+
+/* How long after a scheduled time a job is overdue. That is twice the interval
+ * of CRON_SYNC, so an edit of a line is known in time. */
+#define GRACE_MS (10 * HF_PERIOD_MINUTE)
+#define GRACE_WHILE_RUNNING_MS HF_PERIOD_HOUR
+/* How long it may take to bring a changed line to all hosts. */
+#define ROLLOUT_MS HF_PERIOD_HOUR
+
+/* The cost of one search in a schedule; see struct hf_job_status. */
+enum { SEARCH_COST = 32 };
+
+static int64_t last_activity(const struct hf_job *job)
+{
+    const struct hf_hold_info *last = &job->last;
+    int64_t started_ms =
+        MAX(job->unfinished.run.started_ms, job->counted.run.started_ms);
+
+    /* A start without a period may come from a clock that is far ahead. */
+    started_ms = MIN(MAX(started_ms, last->who.run.started_ms),
+                     job->written_ms + HF_CLOCK_TOLERANCE_MS);
+    return MAX(started_ms, MIN(last->who.since_wall_ms + last->result.ran_ms,
+                               job->written_ms));
+}
 
 struct hf_job_facts hf_job_facts_of(const struct hf_job *job)
 {
     return (struct hf_job_facts){
         .due = job->due,
+        .active_ms = last_activity(job),
+        .counted_ms = job->counted.run.started_ms,
+        .success_started_ms = job->success_started_ms,
         .healthy_ms = job->healthy_ms,
+        .listed_ms = job->listed_ms,
+        .is_removed = job->is_removed,
         .is_damaged = !job->version,
         .is_unfinished = job->unfinished.run.started_ms != 0,
         .has_outcome = job->last.result.ending != HF_ENDING_UNKNOWN,
@@ -33,23 +65,185 @@ static bool is_healthy_service(const struct hf_job_facts *facts, int64_t now_ms)
     return facts->healthy_ms && facts->healthy_ms <= now_ms;
 }
 
-enum hf_job_state hf_job_state_of(const struct hf_job_facts *facts,
-                                  bool is_held, int64_t now_ms)
+/* ---- schedules ----------------------------------------------------------- */
+
+static bool is_silent(const struct hf_cron_listing *listing)
 {
+    return listing->list->record.silent_ms != 0;
+}
+
+static int64_t offset_of(const struct hf_cron_listing *listing, int64_t now_ms)
+{
+    return hf_zone_span_at(&listing->list->zone, now_ms)->offset;
+}
+
+/* A silent host counts only if no other has the line. The oldest listing comes
+ * first, so that a host cannot end an alarm by listing something new. */
+static bool precedes(const struct hf_cron_listing *a,
+                     const struct hf_cron_listing *b)
+{
+    if (!b)
+        return true;
+    if (is_silent(a) != is_silent(b))
+        return is_silent(b);
+    if (a->since_ms != b->since_ms)
+        return a->since_ms < b->since_ms;
+    if (a->delay_ms != b->delay_ms)
+        return a->delay_ms < b->delay_ms;
+    return strcmp(a->list->path, b->list->path) < 0;
+}
+
+static void choose_listings(const struct hf_job_situation *situation,
+                            struct hf_job_status *status)
+{
+    struct hf_cron_listing *one;
+
+    for (one = situation->listings; one; one = one->next) {
+        if (precedes(one, status->listing))
+            status->listing = one;
+        status->cost++;
+    }
+    for (one = situation->listings; one; one = one->next) {
+        bool agrees = one->digest == status->listing->digest &&
+                      offset_of(one, situation->now_ms) ==
+                          offset_of(status->listing, situation->now_ms);
+
+        if (!agrees && !is_silent(one) && precedes(one, status->rival))
+            status->rival = one;
+    }
+}
+
+/* Like hf_freezes_end, for the present and the past freezes. */
+static int64_t end_of_freeze(const struct hf_job_situation *situation,
+                             int64_t from_ms, int64_t to_ms)
+{
+    int64_t present_ms =
+        hf_freezes_end(situation->freezes, situation->key, from_ms, to_ms);
+    int64_t past_ms =
+        hf_freezes_end(situation->past_freezes, situation->key, from_ms, to_ms);
+
+    return MAX(present_ms, past_ms);
+}
+
+/* Return `at_ms`, or 0 if a wrong clock has put it into the future. */
+static int64_t unless_future(int64_t at_ms, int64_t now_ms)
+{
+    return at_ms > now_ms + HF_CLOCK_TOLERANCE_MS ? 0 : at_ms;
+}
+
+/* Return the first scheduled time later than `after_ms` that neither the period
+ * nor a freeze skips, or HF_SCHEDULE_NEVER. */
+static int64_t next_run(const struct hf_job_situation *situation,
+                        struct hf_job_status *status, int64_t after_ms)
+{
+    const struct hf_job_facts *facts = &situation->facts;
+    struct hf_cron_listing *listing = status->listing;
+    const struct hf_zone *zone = &listing->list->zone;
+    int64_t served_ms =
+        listing->until_success ? facts->success_started_ms : facts->counted_ms;
+    int64_t next_ms;
+
+    if (listing->period_ms && unless_future(served_ms, situation->now_ms))
+        after_ms =
+            MAX(after_ms,
+                hf_zone_period_end(zone, listing->period_ms, served_ms) - 1);
+    if (listing->cached_after_ms != after_ms) {
+        listing->cached_after_ms = after_ms;
+        listing->cached_next_ms =
+            hf_schedule_next(listing->schedule, zone, after_ms);
+        status->cost += SEARCH_COST;
+    }
+    for (next_ms = listing->cached_next_ms; next_ms != HF_SCHEDULE_NEVER;) {
+        /* Cron's attempt comes within a minute, and the clocks may differ. */
+        int64_t end_ms =
+            end_of_freeze(situation, next_ms - HF_DUE_SKEW_MS,
+                          next_ms + listing->delay_ms + HF_PERIOD_MINUTE - 1);
+
+        if (!end_ms)
+            break;
+        next_ms =
+            hf_schedule_next(listing->schedule, zone, MAX(end_ms - 1, next_ms));
+        status->cost += SEARCH_COST;
+    }
+    return next_ms;
+}
+
+static void find_missed_time(const struct hf_job_situation *situation,
+                             struct hf_job_status *status)
+{
+    const struct hf_job_facts *facts = &situation->facts;
+    int64_t listed_ms = MAX(facts->listed_ms, status->listing->since_ms);
+    int64_t due_ms = next_run(
+        situation, status,
+        MAX(listed_ms, unless_future(facts->active_ms, situation->now_ms)));
+    int64_t grace_ms = situation->is_held ? GRACE_WHILE_RUNNING_MS : GRACE_MS;
+
+    status->is_overdue =
+        due_ms <= situation->now_ms - grace_ms - status->listing->delay_ms;
+    if (status->is_overdue)
+        status->missed_ms = due_ms;
+}
+
+/* A freeze in the expected interval may have skipped the run, so the interval
+ * then begins again at its end. */
+static bool has_missed_interval(const struct hf_job_situation *situation)
+{
+    struct hf_due due = hf_due_at(situation->facts.due, situation->now_ms);
+    int64_t from_ms = situation->now_ms - due.age_ms;
+
+    if (!due.is_overdue || due.age_ms < 0)
+        return due.is_overdue;
+    while (from_ms && from_ms < situation->now_ms - due.every_ms)
+        from_ms = end_of_freeze(situation, from_ms, from_ms + due.every_ms);
+    return !from_ms;
+}
+
+/* ---- states -------------------------------------------------------------- */
+
+static enum hf_job_state state_of(const struct hf_job_situation *situation,
+                                  const struct hf_job_status *status)
+{
+    const struct hf_job_facts *facts = &situation->facts;
+    bool is_ok =
+        facts->due.every_ms || (facts->has_outcome && !facts->due.is_forgotten);
+
     if (facts->is_damaged)
         return HF_JOB_FAILED;
-    if (facts->is_unfinished && !is_held)
+    if (facts->is_unfinished && !situation->is_held)
         return HF_JOB_LOST;
-    if (facts->has_failures && !is_healthy_service(facts, now_ms))
+    if (facts->has_failures && !is_healthy_service(facts, situation->now_ms))
         return facts->has_outcome ? HF_JOB_FAILED : HF_JOB_LOST;
-    if (hf_due_at(facts->due, now_ms).is_overdue)
+    if (status->is_overdue)
         return HF_JOB_OVERDUE;
+    if (facts->is_removed && !situation->listings)
+        return HF_JOB_REMOVED;
+    if (status->rival &&
+        status->rival->since_ms <= situation->now_ms - ROLLOUT_MS)
+        return HF_JOB_CONFLICT;
     if (facts->is_unfinished)
         return HF_JOB_RUNNING;
-    if (facts->due.every_ms || (facts->has_outcome && !facts->due.is_forgotten))
-        return HF_JOB_OK;
-    return HF_JOB_RETIRED;
+    if (!is_ok && !facts->listed_ms)
+        return HF_JOB_RETIRED;
+    if (situation->freeze)
+        return HF_JOB_PAUSED;
+    return is_ok ? HF_JOB_OK : HF_JOB_NEW;
 }
+
+struct hf_job_status hf_job_status_of(const struct hf_job_situation *situation)
+{
+    struct hf_job_status status = {.cost = 1};
+
+    if (situation->facts.listed_ms)
+        choose_listings(situation, &status);
+    if (!situation->freeze && situation->facts.due.every_ms)
+        status.is_overdue = has_missed_interval(situation);
+    else if (!situation->freeze && status.listing)
+        find_missed_time(situation, &status);
+    status.state = state_of(situation, &status);
+    return status;
+}
+
+/* ---- words --------------------------------------------------------------- */
 
 __attribute__((format(printf, 2, 3))) static void
 add_why(struct hf_job_info *to, const char *format, ...)
@@ -63,8 +257,7 @@ add_why(struct hf_job_info *to, const char *format, ...)
 }
 
 /* Say why a job that has not failed has not succeeded either. */
-static void explain_absence(struct hf_job_info *to,
-                            const struct hf_freeze *freeze, int64_t now_ms)
+static void explain_absence(struct hf_job_info *to, int64_t now_ms)
 {
     const struct hf_due *due = &to->due;
     int64_t running_ms = to->running.run.started_ms;
@@ -73,25 +266,19 @@ static void explain_absence(struct hf_job_info *to,
         add_why(to, "it was skipped, because a run is still going on");
     else if (running_ms)
         add_why(to, "a run is still going on");
-    else if (freeze)
-        add_why(to, "it is frozen for another %s by %s (%s)",
-                hf_age_print(freeze->until_wall_ms - now_ms).text, freeze->by,
-                freeze->why);
     else if (due->tried_ms)
         add_why(to,
                 "it was started %s ago, but did not get the lock; look for "
                 "another holder, a freeze or a quota",
                 hf_age_print(now_ms - due->tried_ms).text);
     else if (to->last.who.since_wall_ms > now_ms - due->age_ms)
-        add_why(to, "the last run had no --expect-every, or could not record "
-                    "its success");
+        add_why(to, "the last run could not record its success");
     else
         add_why(to, "it was never started since, or could not use the store; "
                     "look at its crontab line or timer");
 }
 
-static void explain(struct hf_job_info *to, const struct hf_freeze *freeze,
-                    int64_t now_ms)
+static void explain(struct hf_job_info *to, int64_t now_ms)
 {
     const struct hf_due *due = &to->due;
 
@@ -100,45 +287,120 @@ static void explain(struct hf_job_info *to, const struct hf_freeze *freeze,
                     "the clocks");
         return;
     }
-    if (due->is_overdue && due->age_ms > 0)
+    if (due->every_ms && due->is_overdue && due->age_ms > 0)
         add_why(to, "overdue, no success for %s (expected every %s); ",
                 hf_age_print(due->age_ms).text,
                 hf_age_print(due->every_ms).text);
     if (to->failures)
         add_why(to, "its last run failed (%s)", to->cause.text);
     else
-        explain_absence(to, freeze, now_ms);
+        explain_absence(to, now_ms);
     if (to->failures > 1)
         add_why(to, ", %u failures in a row", (unsigned)to->failures);
 }
 
-void hf_job_describe(const struct hf_job *job, bool is_held,
-                     const struct hf_freeze *freeze, int64_t now_ms,
+/* A host name is only a claim, so a network client is named by its identity. */
+static const char *host_of(const struct hf_cron_listing *listing)
+{
+    const struct hf_cron_record *record = &listing->list->record;
+
+    return record->identity[0] && !hf_begins_with(record->identity, "unix:")
+               ? record->identity
+               : record->list.host;
+}
+
+static void explain_missed_time(struct hf_job_info *to,
+                                const struct hf_job_status *status,
+                                int64_t now_ms)
+{
+    add_why(to, "overdue, it was to run %s ago (%s); ",
+            hf_age_print(now_ms - status->missed_ms).text,
+            hf_utc_print_ms(status->missed_ms, 0).text);
+    if (to->running.run.started_ms)
+        add_why(to, "an earlier run is still going on");
+    else if (is_silent(status->listing))
+        add_why(to, "every host with its line is silent, such as %s",
+                host_of(status->listing));
+    else
+        add_why(to, "check cron and lockctl doctor on %s",
+                host_of(status->listing));
+}
+
+static void add_listing(struct hf_job_info *to,
+                        const struct hf_cron_listing *listing, int64_t now_ms)
+{
+    int offset = (int)offset_of(listing, now_ms);
+
+    add_why(to, "%.64s has \"%.48s\" at UTC%c%02d:%02d as %s", host_of(listing),
+            listing->schedule[0] ? listing->schedule : "not watched",
+            offset < 0 ? '-' : '+', abs(offset) / 60, abs(offset) % 60,
+            listing->list->record.list.user);
+    if (listing->period_ms)
+        add_why(to, " once per %s%s", hf_period_print(listing->period_ms).text,
+                listing->until_success ? " until success" : "");
+}
+
+static void explain_state(struct hf_job_info *to,
+                          const struct hf_job_situation *situation,
+                          const struct hf_job_status *status)
+{
+    const struct hf_freeze *freeze = situation->freeze;
+    int64_t now_ms = situation->now_ms;
+
+    if (situation->facts.is_damaged) {
+        add_why(to, "its record cannot be read; lockctl forget replaces it");
+    } else if (to->state == HF_JOB_OVERDUE && status->missed_ms) {
+        explain_missed_time(to, status, now_ms);
+    } else if (to->state == HF_JOB_REMOVED) {
+        add_why(to, "removed, no host has its line any more; put the line "
+                    "back, or retire the job with lockctl forget");
+    } else if (to->state == HF_JOB_CONFLICT) {
+        add_why(to, "conflict, ");
+        add_listing(to, status->listing, now_ms);
+        add_why(to, ", but ");
+        add_listing(to, status->rival, now_ms);
+    } else if (to->state == HF_JOB_PAUSED) {
+        add_why(to, "paused, for another %s by %s (%s)",
+                hf_age_print(freeze->until_wall_ms - now_ms).text, freeze->by,
+                freeze->why);
+    } else if (hf_job_is_problem(to->state)) {
+        explain(to, now_ms);
+    }
+}
+
+void hf_job_describe(const struct hf_job *job,
+                     const struct hf_job_situation *situation,
                      struct hf_job_info *to)
 {
-    struct hf_job_facts facts = hf_job_facts_of(job);
+    struct hf_job_status status = hf_job_status_of(situation);
+    int64_t now_ms = situation->now_ms;
     struct hf_job now = *job;
 
     /* The record does not say that a run is lost until the next run begins. */
-    if (!is_held)
+    if (!situation->is_held)
         hf_job_lose_run(&now);
-    else if (is_healthy_service(&facts, now_ms))
+    else if (is_healthy_service(&situation->facts, now_ms))
         now.failures = 0;
     *to = (struct hf_job_info){
         .last = now.last,
         .running = now.unfinished,
-        .state = (int)hf_job_state_of(&facts, is_held, now_ms),
+        .state = (int)status.state,
         .failures = now.failures,
         .cause = hf_result_cause(&now.last.result),
-        .due = hf_due_at(now.due, now_ms),
+        .due = hf_due_at(situation->facts.due, now_ms),
     };
     memcpy(to->last.key, job->last.key, sizeof(to->last.key));
     if (to->last.who.since_wall_ms && !to->last.result.ending)
         to->cause = (struct hf_cause){HF_CAUSE_LOST};
-    if (facts.is_damaged)
-        add_why(to, "its record cannot be read; lockctl forget replaces it");
-    else if (hf_job_is_problem(to->state))
-        explain(to, freeze, now_ms);
+    to->due.is_overdue = status.is_overdue;
+    if (status.listing) {
+        int64_t next_ms = next_run(situation, &status, now_ms);
+
+        snprintf(to->schedule, sizeof(to->schedule), "%s",
+                 status.listing->schedule);
+        to->next_ms = next_ms == HF_SCHEDULE_NEVER ? 0 : next_ms;
+    }
+    explain_state(to, situation, &status);
 }
 
 bool hf_lease_is_dead(const struct hf_store_request *shown)

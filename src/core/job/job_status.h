@@ -1,20 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Says how a job is doing, from its record and its hold. `lockctl jobs`, the
- * page and the metrics all show this answer, and add no judgement of their own.
- * The functions are pure.
+ * Says how a job is doing, from its record, its hold, its schedule and the
+ * freezes. `lockctl jobs`, the page and the metrics all show this answer, and
+ * add no judgement of their own. The functions are pure.
  */
 #ifndef HF_CORE_JOB_STATUS_H
 #define HF_CORE_JOB_STATUS_H
 
+#include "core/admin/freeze.h"
+#include "core/cron/cron_index.h"
 #include "core/job/job.h"
 
 /* The part of a job's record that decides its state. It is small, because an
  * arbiter has it in memory for every job. */
 struct hf_job_facts {
     struct hf_due due;
-    int64_t healthy_ms; /* as in struct hf_job */
-    bool is_damaged;    /* The record cannot be parsed. */
+    /* When a run last started or ended. The clocks of the client and of the
+     * service both count, because cron fires by the first. */
+    int64_t active_ms;
+    int64_t counted_ms; /* the start of the last run with a period */
+    /* These four are as in struct hf_job. */
+    int64_t success_started_ms;
+    int64_t healthy_ms;
+    int64_t listed_ms;
+    bool is_removed;
+
+    bool is_damaged; /* The record cannot be parsed. */
     bool
         is_unfinished; /* A run was granted the key, and has not released it. */
     bool has_outcome;  /* The last run has reported how it ended. */
@@ -27,22 +38,43 @@ struct hf_job_facts hf_job_facts_of(const struct hf_job *job);
 /* Return `due` with its age at `now_ms`, and with whether it is overdue. */
 struct hf_due hf_due_at(struct hf_due due, int64_t now_ms);
 
+/* All that decides how a job is doing. */
+struct hf_job_situation {
+    const char *key;
+    struct hf_job_facts facts;
+    bool is_held; /* Its unfinished run still has the key. */
+    struct hf_cron_listing *listings; /* the first one, or NULL */
+    const struct hf_freeze *freeze;   /* that covers the key now, or NULL */
+    const struct hf_freezes *freezes;
+    const struct hf_freezes *past_freezes;
+    int64_t now_ms;
+};
+
+struct hf_job_status {
+    enum hf_job_state state;
+    /* The listing whose schedule counts, and the oldest one that disagrees with
+     * it. Each may be NULL. */
+    struct hf_cron_listing *listing;
+    const struct hf_cron_listing *rival;
+    bool is_overdue;   /* also if the state says something worse */
+    int64_t missed_ms; /* the scheduled time that makes it overdue, or 0 */
+    /* How much work this took, where a job without a schedule takes 1. */
+    size_t cost;
+};
+
 /*
- * Return the state of a job. `is_held` says whether its unfinished run still
- * has the key. A failure comes before everything else, so that neither time nor
- * the start of another run ends its alert, unless that run is a healthy
- * service.
+ * Decide how a job is doing. A failure comes before everything else, so that
+ * neither time nor the start of another run ends its alert, unless that run is
+ * a healthy service.
  */
-enum hf_job_state hf_job_state_of(const struct hf_job_facts *facts,
-                                  bool is_held, int64_t now_ms);
+struct hf_job_status hf_job_status_of(const struct hf_job_situation *situation);
 
 /*
  * Describe a job for people. This sets all of `to`, but leaves `has_output`,
- * `cluster` and `alias` empty. `freeze` is the freeze that covers the key, or
- * NULL.
+ * `cluster` and `alias` empty.
  */
-void hf_job_describe(const struct hf_job *job, bool is_held,
-                     const struct hf_freeze *freeze, int64_t now_ms,
+void hf_job_describe(const struct hf_job *job,
+                     const struct hf_job_situation *situation,
                      struct hf_job_info *to);
 
 /*

@@ -24,7 +24,6 @@ static const struct hf_field fields[] = {
     START("counted_", counted),
     START("before_", counted_before),
     FIELD("success_started_ms", success_started_ms, I64),
-    FIELD("clock_offset_ms", clock_offset_ms, I64),
 
     FIELD("token", last.token, DECIMAL),
     FIELD("revision", last.created, U64),
@@ -39,6 +38,7 @@ static const struct hf_field fields[] = {
     FIELD("uid", last.who.uid, U32),
     FIELD("program", last.who.program, TEXT),
     FIELD("note", last.who.note, TEXT),
+    FIELD("started_ms", last.who.run.started_ms, I64),
     FIELD("since_wall_ms", last.who.since_wall_ms, I64),
     HF_FIELD_NAMES_AS("outcome", struct hf_job, last.result.ending, OPTIONAL,
                       hf_ending_names),
@@ -55,6 +55,8 @@ static const struct hf_field fields[] = {
     FIELD("tried_ms", due.tried_ms, I64),
     FIELD("forgotten", due.is_forgotten, BOOL),
     FIELD("expected_by", expected_by, TEXT),
+    FIELD("listed_ms", listed_ms, I64),
+    FIELD("removed", is_removed, BOOL),
     FIELD("output", output, TEXT),
     HF_FIELD_IGNORE_OTHERS,
 };
@@ -63,8 +65,8 @@ static const struct hf_field fields[] = {
  * cannot overflow. */
 static bool is_valid(const struct hf_job *job)
 {
-    int64_t times = job->written_ms | job->clock_offset_ms |
-                    job->last.who.since_wall_ms |
+    int64_t times = job->written_ms | job->listed_ms | job->success_started_ms |
+                    job->last.who.run.started_ms | job->last.who.since_wall_ms |
                     job->unfinished.run.started_ms | job->due.tried_ms |
                     job->counted.run.started_ms | job->counted.run.period_ms |
                     job->due.every_ms | job->due.since_ms | job->due.ok_ms;
@@ -146,11 +148,12 @@ bool hf_job_has_no_room(const struct hf_op *op)
 
 void hf_job_fail_for_room(struct hf_op *op)
 {
-    hf_op_fail(op, HF_ERR_QUOTA,
-               "%s has reached its limit of jobs that are expected or within "
-               "their periods; retire some with lockctl forget, or raise the "
-               "arbiter's --identity-records",
-               op->request->caller.identity);
+    hf_op_fail(
+        op, HF_ERR_QUOTA,
+        "%s has reached its limit of jobs that are expected, failed or within "
+        "their periods; retire some with lockctl forget, or raise the "
+        "arbiter's --identity-records",
+        op->request->caller.identity);
 }
 
 void hf_job_guard(struct hf_op *op)
@@ -182,6 +185,26 @@ enum hf_err hf_job_put(struct hf_op *op, const char *path, struct hf_job *job)
     }
     hf_txn_put(&op->txn, HF_THEN, path, value->text, value->size, 0);
     return HF_ERR_OK;
+}
+
+void hf_job_send_read(struct hf_op *op, const char *key)
+{
+    hf_op_paths(op, key, NULL, NULL);
+    hf_txn_begin(&op->txn);
+    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.job);
+    hf_op_send(op, &op->txn.send);
+}
+
+void hf_job_send_write(struct hf_op *op, struct hf_job *job)
+{
+    hf_txn_begin(&op->txn);
+    /* A move rewrites the epoch record, and takes the job's record away. */
+    hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
+    hf_job_guard(op);
+    if (hf_job_put(op, op->paths.job, job))
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
+    else
+        hf_op_send(op, &op->txn.send);
 }
 
 void hf_stored_job_clear(struct hf_stored_job *state)

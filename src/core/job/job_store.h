@@ -62,6 +62,14 @@ void hf_job_guard(struct hf_op *op);
  */
 enum hf_err hf_job_put(struct hf_op *op, const char *path, struct hf_job *job);
 
+/* Set op->paths for `key`, and send a transaction that only reads its record.
+ */
+void hf_job_send_read(struct hf_op *op, const char *key);
+
+/* Send a transaction that only puts `job`, if its record and the epoch record
+ * are unchanged. Fails the operation if out of memory. */
+void hf_job_send_write(struct hf_op *op, struct hf_job *job);
+
 /* Free the memory of `state`. */
 void hf_stored_job_clear(struct hf_stored_job *state);
 

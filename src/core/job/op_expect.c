@@ -104,7 +104,10 @@ static enum hf_err encode_action(struct hf_op *op, const struct hf_due *before)
     hf_value_clear(action);
     if (op->request->kind == HF_REQUEST_FORGET)
         return hf_action_encode(op, HF_EVENT_FORGOTTEN, "", action);
-    if (before->every_ms && before->every_ms != in->every_ms)
+    if (in->every_ms == HF_EXPECT_OFF)
+        snprintf(why, sizeof(why), "never instead of every %" PRId64 " s",
+                 before->every_ms / 1000);
+    else if (before->every_ms && before->every_ms != in->every_ms)
         snprintf(why, sizeof(why),
                  "every %" PRId64 " s instead of %" PRId64 " s",
                  in->every_ms / 1000, before->every_ms / 1000);
@@ -121,6 +124,7 @@ static void start(struct hf_op *op)
     const struct hf_request *request = op->request;
 
     if (request->kind == HF_REQUEST_EXPECT &&
+        request->in.acquire.every_ms != HF_EXPECT_OFF &&
         (request->in.acquire.every_ms < 1000 ||
          request->in.acquire.every_ms > HF_EXPECT_MAX_MS)) {
         hf_op_fail(op, HF_ERR_USAGE, "every_ms must be from 1 s to 400 days");
@@ -171,7 +175,7 @@ static void evict(struct hf_op *op, const struct hf_job *job)
 {
     if (!op->job.stored ||
         !hf_job_may_evict(job, op->core->wall.ns / 1000000)) {
-        hf_op_finish(op, HF_ANSWER_DONE);
+        hf_op_finish(op, op->job.revision ? HF_ANSWER_BUSY : HF_ANSWER_DONE);
         return;
     }
     hf_txn_begin(&op->txn);
@@ -181,23 +185,13 @@ static void evict(struct hf_op *op, const struct hf_job *job)
     hf_op_send(op, &op->txn.send);
 }
 
-/*
- * Dismiss the job's failures, and expect it no more. A run that is still going
- * on stays in the record, so that its failure is reported. So do the starts,
- * so that the job's period is not reopened.
- */
 static void retire(struct hf_op *op, bool is_running)
 {
     struct hf_job job;
 
     hf_job_get(op, &job);
-    if (!is_running)
-        hf_job_lose_run(&job);
-    job.expected_by[0] = job.output[0] = '\0';
-    job.failures = 0;
-    write_due(op, &job,
-              (struct hf_due){.since_ms = op->core->wall.ns / 1000000,
-                              .is_forgotten = true});
+    hf_job_retire(&job, is_running, op->core->wall.ns / 1000000);
+    write_due(op, &job, job.due);
 }
 
 static bool is_hold_of_run(const struct hf_record *hold,
@@ -231,13 +225,23 @@ static void forget(struct hf_op *op, const struct hf_job *job)
     }
 }
 
+static void expect_no_more(struct hf_op *op, struct hf_job *job)
+{
+    if (job->due.every_ms)
+        write_due(op, job, (struct hf_due){.every_ms = 0});
+    else
+        hf_op_finish(op, HF_ANSWER_DONE);
+}
+
 static void expect(struct hf_op *op, struct hf_job *job)
 {
     const struct hf_acquire_in *in = &op->request->in.acquire;
     int64_t now_ms = op->core->wall.ns / 1000000;
     struct hf_due due = job->due;
 
-    if (!due.every_ms && (in->has_succeeded || in->was_refused)) {
+    if (in->every_ms == HF_EXPECT_OFF) {
+        expect_no_more(op, job);
+    } else if (!due.every_ms && (in->has_succeeded || in->was_refused)) {
         /* The report of a run must not add the job again, because that would
          * undo a FORGET. */
         hf_op_fail(op, HF_ERR_USAGE,

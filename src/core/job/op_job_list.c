@@ -12,15 +12,15 @@
 #include "base/array.h"
 #include "base/words.h"
 #include "core/access/policy.h"
+#include "core/cron/review.h"
 #include "core/op.h"
 
-enum { READ_EPOCH, READ_UNRECORDED };
+enum { READ_EPOCH, READ_UNRECORDED, READ_PAST_FREEZES };
 /* A step ends after this much work, about a millisecond, so that no renewal
- * waits. To examine a job costs 1, and to describe it DESCRIBE_COST. */
+ * waits. The unit is that of struct hf_job_status. */
 enum { STEP_COST = 8192, DESCRIBE_COST = 64 };
 
 #define STEP_PAUSE hf_span_ms(1)
-#define INDEX_POLL_EVERY hf_span_ms(5)
 
 /* Set the states to list. Returns false if the request names an unknown one. */
 static bool read_states(struct hf_op *op)
@@ -44,8 +44,7 @@ static void start(struct hf_op *op)
 {
     if (!read_states(op)) {
         hf_op_fail(op, HF_ERR_USAGE,
-                   "the states of jobs are " HF_JOB_PROBLEMS
-                   ",running,ok,retired");
+                   "the states of jobs are " HF_JOB_ALL_STATES);
         return;
     }
     if ((op->request->whole && !hf_policy_allows_read(op)) ||
@@ -56,6 +55,7 @@ static void start(struct hf_op *op)
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, HF_STORE_EPOCH_KEY);
     (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_UNRECORDED);
+    (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_PAST_FREEZES);
     hf_op_send(op, &op->txn.send);
 }
 
@@ -76,7 +76,8 @@ static bool matches(const struct hf_op *op, const struct hf_job_entry *entry)
 }
 
 /* Add a job to the answer. Returns false if out of memory. */
-static bool add_job(struct hf_op *op, const struct hf_job_entry *entry)
+static bool add_job(struct hf_op *op, const struct hf_job_entry *entry,
+                    const struct hf_job_situation *situation)
 {
     const struct hf_core_options *options = &op->core->options;
     struct hf_jobs_out *out = &op->request->out.jobs;
@@ -88,10 +89,8 @@ static bool add_job(struct hf_op *op, const struct hf_job_entry *entry)
     if (hf_job_entry_decode(entry, &job) == HF_ERR_NOMEM ||
         !HF_ARRAY_RESERVE(out->items, out->count, op->u.job_list.capacity))
         return false;
-    job.due = hf_job_entry_due(op->core, entry);
     info = &out->items[out->count++];
-    hf_job_describe(&job, hf_job_entry_is_held(entry),
-                    hf_freeze_find(op->core, entry->key), out->now_ms, info);
+    hf_job_describe(&job, situation, info);
     info->has_output = entry->has_output && info->state == HF_JOB_FAILED;
     /* Session ids and grant ids contain hashes with the same secret, but an
      * alias does not help to forge those, because their input is never a path.
@@ -102,25 +101,69 @@ static bool add_job(struct hf_op *op, const struct hf_job_entry *entry)
     return true;
 }
 
-/* Count a job, and list it if it belongs on the page. Returns false if out of
- * memory. */
-static bool examine(struct hf_op *op, const struct hf_job_entry *entry)
+static struct hf_job_situation situation_of(const struct hf_op *op,
+                                            const struct hf_job_entry *entry)
+{
+    const struct hf_core *core = op->core;
+    struct hf_job_situation situation = {
+        .key = entry->key,
+        .facts = entry->facts,
+        .is_held = hf_job_entry_is_held(entry),
+        .listings = hf_cron_index_listings(&core->jobs.cron, entry->key),
+        .freeze = hf_freeze_find(core, entry->key),
+        .freezes = &core->seal.freezes,
+        .past_freezes = &op->u.job_list.past_freezes,
+        .now_ms = op->request->out.jobs.now_ms,
+    };
+
+    situation.facts.due = hf_job_entry_due(core, entry);
+    return situation;
+}
+
+/* Count a job, and list it if it belongs on the page. Adds the work to *cost.
+ * Returns false if out of memory. */
+static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
 {
     const struct hf_jobs_in *in = &op->request->in.jobs;
     struct hf_jobs_out *out = &op->request->out.jobs;
-    struct hf_job_facts facts = entry->facts;
-    enum hf_job_state state;
+    struct hf_job_situation situation;
+    struct hf_job_status status;
 
-    if (strcmp(entry->key, in->after) == 0 || !matches(op, entry))
+    if (strcmp(entry->key, in->after) == 0 || !matches(op, entry)) {
+        (*cost)++;
         return true;
-    facts.due = hf_job_entry_due(op->core, entry);
-    state = hf_job_state_of(&facts, hf_job_entry_is_held(entry), out->now_ms);
+    }
+    situation = situation_of(op, entry);
+    status = hf_job_status_of(&situation);
+    *cost += status.cost;
+    if (situation.listings)
+        entry->listed_at = op->core->now;
     if (!in->after[0])
-        out->totals[state]++;
-    if (!op->u.job_list.lists[state])
+        out->totals[status.state]++;
+    if (!op->u.job_list.lists[status.state])
         return true;
     out->more = out->count == (in->limit ? in->limit : HF_JOBS_PAGE);
-    return out->more || add_job(op, entry);
+    if (out->more)
+        return true;
+    *cost += DESCRIBE_COST;
+    return add_job(op, entry, &situation);
+}
+
+/* An arbiter's own poll also counts the hosts, and starts the review. */
+static void finish_poll(struct hf_op *op)
+{
+    const struct hf_cron_index *lists = &op->core->jobs.cron;
+    struct hf_jobs_out *out = &op->request->out.jobs;
+
+    for (size_t at = 0; at < lists->count;) {
+        struct hf_cron_host host;
+
+        hf_cron_index_take_host(lists, &at, &host);
+        out->silent_hosts += host.is_silent;
+        out->failing_hosts += host.problem[0] != '\0';
+    }
+    if (!out->is_sealed)
+        hf_cron_review(op->core, op->request->in.jobs.served_for);
 }
 
 /* Examine the jobs from the cursor on, for one step. */
@@ -131,42 +174,42 @@ static void scan(struct hf_op *op)
     struct hf_jobs_out *out = &op->request->out.jobs;
     char *cursor = op->u.job_list.cursor;
     size_t first = hf_job_index_seek(index, cursor);
-    size_t listed = out->count;
+    size_t cost = 0;
 
     out->now_ms = op->core->wall.ns / 1000000;
     for (size_t at = first; at < index->count; at++) {
-        const struct hf_job_entry *entry = index->entries[at];
+        struct hf_job_entry *entry = index->entries[at];
 
         /* Only a first page goes on when it is full, to count the rest. */
         if (!hf_begins_with(entry->key, request->key) ||
             (out->more && request->in.jobs.after[0]))
             break;
-        if (at - first + (out->count - listed) * DESCRIBE_COST >= STEP_COST) {
+        if (cost >= STEP_COST) {
             snprintf(cursor, HF_KEY_SIZE, "%s", entry->key);
             hf_op_wake_at(op, hf_time_add(op->core->now, STEP_PAUSE));
             return;
         }
-        if (!examine(op, entry)) {
+        if (!examine(op, entry, &cost)) {
             hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
             return;
         }
     }
+    if (request->in.jobs.served_for.ns)
+        finish_poll(op);
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void scan_when_current(struct hf_op *op)
 {
-    const struct hf_core *core = op->core;
+    const struct hf_cron_list *crontabs = op->request->in.jobs.crontabs;
 
-    if (hf_job_index_has(core, op->u.job_list.revision))
-        scan(op);
-    else if (core->jobs.error.code)
-        hf_op_fail_with(op, &core->jobs.error);
-    else if (hf_time_reached(op->u.job_list.give_up_at, core->now))
-        hf_op_fail(op, HF_ERR_UNAVAILABLE,
-                   "the jobs are still being read from the store; try again");
+    if (!hf_job_index_require(op, &op->u.job_list.wait))
+        return;
+    if (crontabs && !op->core->jobs.cron.count &&
+        !hf_job_index_add_crontabs(op->core, crontabs))
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the crontabs");
     else
-        hf_op_wake_at(op, hf_time_add(core->now, INDEX_POLL_EVERY));
+        scan(op);
 }
 
 static bool has_unrecorded_runs(const struct hf_op *op)
@@ -215,9 +258,12 @@ static void answer(struct hf_op *op, struct hf_send *send)
     request->out.jobs.is_moving = is_moving(core);
     memcpy(op->u.job_list.cursor,
            strcmp(after, request->key) > 0 ? after : request->key, HF_KEY_SIZE);
-    op->u.job_list.revision = send->store.revision;
-    op->u.job_list.give_up_at =
-        hf_time_add(core->now, core->options.answer_limit);
+    if (hf_freezes_decode_past(hf_txn_record(&op->txn, READ_PAST_FREEZES),
+                               &op->u.job_list.past_freezes)) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the freezes");
+        return;
+    }
+    op->u.job_list.wait = hf_index_wait_for_answer(op);
     /* A tool reads its store once, for the first page. */
     if (core->options.in_arbiter || !after[0] || !core->jobs.is_loaded)
         hf_job_index_open(core, &send->store.identity);

@@ -16,12 +16,12 @@ static const char *find_mistake(const struct hf_request *request)
 {
     const struct hf_acquire_in *asked = &request->in.acquire;
     const struct hf_job_run *run = &asked->run;
+    int64_t late_ms = run->may_repeat ? HF_CRON_CATCH_UP_MS : 0;
 
     if ((uint64_t)(run->started_ms | asked->clock_ms) >> 48)
         return "started_ms and clock_ms are times in ms since 1970";
-    if (!run->period_ms &&
-        (run->period_start_ms || run->until_success || run->may_repeat))
-        return "period_start_ms, until_success and may_repeat need period_ms";
+    if (!run->period_ms && (run->period_start_ms || run->may_repeat))
+        return "period_start_ms and may_repeat need period_ms";
     if (!run->period_ms)
         return NULL;
     if (!hf_period_is_valid(run->period_ms))
@@ -31,7 +31,7 @@ static const char *find_mistake(const struct hf_request *request)
         return "period_ms needs started_ms and clock_ms";
     if (run->period_start_ms > run->started_ms ||
         run->period_start_ms <=
-            run->started_ms - hf_period_longest_ms(run->period_ms))
+            run->started_ms - late_ms - hf_period_longest_ms(run->period_ms))
         return "period_start_ms must begin the period that contains started_ms";
     if (asked->mode == HF_SHARED || hf_key_slot(request->key))
         return "a shared hold or a slot cannot have a period";
@@ -145,9 +145,6 @@ static void get_job(const struct hf_op *op, struct hf_job *job)
         return;
     hf_job_drop_future_starts(
         job, MAX(asked->clock_ms + waited_ms, op->core->wall.ns / 1000000));
-    if (op->core->options.traits.local)
-        hf_job_correct_starts(job,
-                              (op->core->wall.ns - op->core->now.ns) / 1000000);
 }
 
 bool hf_acquire_job_refuses(const struct hf_op *op)

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The lists that hosts send with CRON_SYNC: their records, and their copies in
+ * the index of jobs (core/job/job_index.h). A *listing* is one job in one list.
+ * Private to the core.
+ */
+#ifndef HF_CORE_CRON_INDEX_H
+#define HF_CORE_CRON_INDEX_H
+
+#include "base/hash_table.h"
+#include "base/siphash.h"
+#include "core/record.h"
+
+/* A list is at cron/HOST-ID/UID/PART, so the lists of a host are neighbours. */
+#define HF_PATH_CRON HF_PATH_ROOT "cron/"
+enum { HF_CRON_PATH_SIZE = 64 };
+
+/* The record of a list. Times are in ms since 1970, by the service's clock. */
+struct hf_cron_record {
+    struct hf_cron_list list;
+    char identity[HF_IDENTITY_SIZE];
+    int64_t seen_ms;   /* when the host last sent it */
+    int64_t silent_ms; /* when a review found the host silent, or 0 */
+};
+
+struct hf_cron_listing {
+    /* The listings of one key form a chain, in no particular order. */
+    struct hf_cron_listing *previous;
+    struct hf_cron_listing *next;
+    const struct hf_cron_entry *list;
+    const char *key;
+    const char *schedule;
+    uint64_t digest; /* see hf_cron_job_digest */
+    /* These are as in struct hf_cron_job. */
+    int64_t delay_ms;
+    int64_t period_ms;
+    int64_t since_ms;
+    bool until_success;
+    /* The last argument and result of hf_schedule_next, because every poll asks
+     * the same until the job runs. */
+    int64_t cached_after_ms;
+    int64_t cached_next_ms;
+};
+
+/* One list. The strings of its listings are in the same allocation. */
+struct hf_cron_entry {
+    char path[HF_CRON_PATH_SIZE];
+    struct hf_cron_record record; /* without its jobs */
+    struct hf_zone zone;
+    uint64_t changed;          /* the revision of the record's last change */
+    struct hf_time changed_at; /* when the index got that change */
+    size_t count;
+    struct hf_cron_listing listings[];
+};
+
+/* An index of zeros is empty. */
+struct hf_cron_index {
+    struct hf_cron_entry **entries; /* ordered by path */
+    size_t count;
+    size_t capacity;
+    struct hf_table chains; /* the first listing, by a hash of the key */
+    uint8_t hash_key[HF_SIPHASH_KEY_SIZE]; /* may change while it is empty */
+};
+
+/* Return what is wrong with a list, or NULL. */
+const char *hf_cron_list_mistake(const struct hf_cron_list *list);
+
+/* Return a number that differs if two listings disagree about the schedule, the
+ * period or the user. */
+uint64_t hf_cron_job_digest(const struct hf_cron_job *job, const char *user);
+
+/* Encode a record, replacing *to. Errors: NOMEM, USAGE (it is too long). */
+enum hf_err hf_cron_encode(const struct hf_cron_record *record,
+                           struct hf_value *to);
+
+/* Decode a record. The caller frees to->list.jobs, also after an error. Errors:
+ * NOMEM, DAMAGED. */
+enum hf_err hf_cron_decode(struct hf_bytes value, struct hf_cron_record *to);
+
+/* Add or replace the list at `path`, which must have no mistake. Returns its
+ * entry, or NULL if out of memory. */
+struct hf_cron_entry *hf_cron_index_put(struct hf_cron_index *index,
+                                        const char *path,
+                                        const struct hf_cron_record *record);
+
+/* Apply a change if it is that of a list. A damaged list counts as deleted
+ * until its host replaces it. Returns false if out of memory. */
+bool hf_cron_index_apply(struct hf_cron_index *index,
+                         const struct hf_change *change, struct hf_time now);
+
+/* Return the position of the first entry whose path is not less than `path`. */
+size_t hf_cron_index_seek(const struct hf_cron_index *index, const char *path);
+
+/* Return the list at `path`, or NULL. */
+const struct hf_cron_entry *
+hf_cron_index_find(const struct hf_cron_index *index, const char *path);
+
+/* Return the first listing of `key`, or NULL. It is valid until the index
+ * changes. */
+struct hf_cron_listing *
+hf_cron_index_listings(const struct hf_cron_index *index, const char *key);
+
+/* Describe the host whose first list is at position *at, and move *at to the
+ * next host. */
+void hf_cron_index_take_host(const struct hf_cron_index *index, size_t *at,
+                             struct hf_cron_host *to);
+
+/* Free all entries. */
+void hf_cron_index_clear(struct hf_cron_index *index);
+
+#endif

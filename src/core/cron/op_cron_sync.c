@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * CRON_SYNC: store one list of a host. Then mark the record of each of its jobs
+ * as listed, unless it is already; that record is what remains when the line is
+ * gone.
+ *
+ * Every cluster stores the whole list, but marks only the jobs whose keys it
+ * grants. A host repeats the request every five minutes, which completes
+ * whatever a failure, a restore or a move has left undone.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/words.h"
+#include "core/access/policy.h"
+#include "core/op.h"
+
+enum { READ_REVISION, WRITE_LIST, READ_JOB, WRITE_JOB };
+/* Hosts that were cloned with their certificate share an identity. */
+enum { IDENTITY_LISTS_MAX = 4096, RETRIES_MAX = 6 };
+
+static int64_t now_ms(const struct hf_op *op)
+{
+    return op->core->wall.ns / 1000000;
+}
+
+static bool is_on_socket(const struct hf_caller *caller)
+{
+    return hf_begins_with(caller->identity, "unix:");
+}
+
+/* The hash is keyed, so that no host can choose a name that has the paths of
+ * another. On a socket each user is an identity, but all are one host. */
+static void make_paths(struct hf_op *op)
+{
+    const struct hf_caller *caller = &op->request->caller;
+    const struct hf_cron_list *list = &op->request->in.cron;
+    char host[HF_CRON_PATH_SIZE + HF_IDENTITY_SIZE + HF_HOST_SIZE];
+    uint64_t id;
+
+    snprintf(host, sizeof(host), HF_PATH_CRON "%s\n%s\n%s",
+             is_on_socket(caller) ? "unix" : caller->identity, list->machine,
+             list->host);
+    id = hf_siphash(op->core->options.session_key_at, host, strlen(host));
+    for (int part = 0; part < HF_CRON_PARTS_MAX; part++)
+        snprintf(op->u.cron_sync.paths[part], HF_CRON_PATH_SIZE,
+                 HF_PATH_CRON "%016" PRIx64 "/%" PRIu32 "/%d", id, list->uid,
+                 part);
+}
+
+static void start(struct hf_op *op)
+{
+    const struct hf_caller *caller = &op->request->caller;
+    const struct hf_cron_list *list = &op->request->in.cron;
+    const char *mistake = hf_cron_list_mistake(list);
+
+    if (!op->core->options.in_arbiter) {
+        hf_op_fail(op, HF_ERR_USAGE, "only an arbiter keeps lists of jobs");
+    } else if (mistake) {
+        hf_op_fail(op, HF_ERR_USAGE, "%s", mistake);
+    } else if (is_on_socket(caller) && !caller->sees_all &&
+               caller->uid != list->uid) {
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "only root may send the list of another user");
+    } else if (hf_seal_require_open(op)) {
+        make_paths(op);
+        hf_txn_begin(&op->txn);
+        (void)hf_txn_get(&op->txn, HF_THEN, HF_STORE_EPOCH_KEY);
+        op->state = READ_REVISION;
+        hf_op_send(op, &op->txn.send);
+    }
+}
+
+/* ---- the list ------------------------------------------------------------ */
+
+/* Return since when any host has listed the job like this. So an alarm outlasts
+ * the replacement of all hosts. */
+static int64_t listed_since(const struct hf_op *op,
+                            const struct hf_cron_job *job, int64_t offset)
+{
+    uint64_t digest = hf_cron_job_digest(job, op->request->in.cron.user);
+    const struct hf_cron_listing *other =
+        hf_cron_index_listings(&op->core->jobs.cron, job->key);
+
+    /* Equal listings have inherited the same time, so the first one will do. */
+    for (; other; other = other->next) {
+        if (other->digest == digest && other->since_ms <= now_ms(op) &&
+            hf_zone_span_at(&other->list->zone, now_ms(op))->offset == offset)
+            return other->since_ms;
+    }
+    return now_ms(op);
+}
+
+/* Set since_ms in each job, and the problem if one of them is refused. */
+static void check_jobs(const struct hf_op *op, struct hf_cron_list *list)
+{
+    struct hf_zone zone;
+
+    (void)hf_zone_parse(list->zone, &zone);
+    for (size_t i = 0; i < list->job_count; i++) {
+        struct hf_cron_job *job = &list->jobs[i];
+
+        job->since_ms = 0;
+        if (hf_policy_may_lock(op, job->class_name, job->key))
+            job->since_ms = listed_since(
+                op, job, hf_zone_span_at(&zone, now_ms(op))->offset);
+        else
+            snprintf(list->problem, sizeof(list->problem),
+                     "the policy refuses a line of %s with the class %s; see "
+                     "allow and reserves in lockctl class show",
+                     list->user, job->class_name);
+    }
+    if (op->request->is_at_job_limit)
+        snprintf(
+            list->problem, sizeof(list->problem),
+            "it has too many jobs, so new ones are not watched; retire some "
+            "with lockctl forget, or raise the arbiter's --identity-records");
+}
+
+static bool has_room_for_list(const struct hf_op *op, const char *path)
+{
+    const struct hf_cron_index *index = &op->core->jobs.cron;
+    size_t count = 0;
+
+    if (hf_cron_index_find(index, path))
+        return true;
+    for (size_t i = 0; i < index->count; i++)
+        count += strcmp(index->entries[i]->record.identity,
+                        op->request->caller.identity) == 0;
+    return count < IDENTITY_LISTS_MAX;
+}
+
+/* Add the put of the list to the transaction. Returns false if the operation
+ * has failed. */
+static bool put_list(struct hf_op *op)
+{
+    struct hf_cron_record record = {.list = op->request->in.cron,
+                                    .seen_ms = now_ms(op)};
+    const char *path = op->u.cron_sync.paths[record.list.part];
+    struct hf_value *value = &op->job.value;
+    enum hf_err err;
+
+    snprintf(record.identity, sizeof(record.identity), "%s",
+             op->request->caller.identity);
+    if (!has_room_for_list(op, path)) {
+        hf_op_fail(op, HF_ERR_QUOTA,
+                   "%s has %d lists of jobs already; enroll each host under "
+                   "its own name",
+                   record.identity, IDENTITY_LISTS_MAX);
+        return false;
+    }
+    check_jobs(op, &record.list);
+    err = hf_cron_encode(&record, value);
+    if (err)
+        hf_op_fail(op, err, "%s",
+                   err == HF_ERR_NOMEM
+                       ? "out of memory for the list"
+                       : "the list is too long; send it in more parts");
+    else
+        hf_txn_put(&op->txn, HF_THEN, path, value->text, value->size, 0);
+    return !err;
+}
+
+static void write_when_current(struct hf_op *op)
+{
+    const struct hf_cron_list *list = &op->request->in.cron;
+
+    if (!hf_job_index_require(op, &op->u.cron_sync.wait))
+        return;
+    hf_txn_begin(&op->txn);
+    if (!list->job_count && !list->problem[0])
+        hf_txn_delete(&op->txn, HF_THEN, op->u.cron_sync.paths[list->part]);
+    else if (!put_list(op))
+        return;
+    for (size_t part = list->parts; part < HF_CRON_PARTS_MAX; part++) {
+        if (hf_cron_index_find(&op->core->jobs.cron,
+                               op->u.cron_sync.paths[part]))
+            hf_txn_delete(&op->txn, HF_THEN, op->u.cron_sync.paths[part]);
+    }
+    op->state = WRITE_LIST;
+    hf_op_send(op, &op->txn.send);
+}
+
+/* ---- the records of its jobs --------------------------------------------- */
+
+static bool is_marked(const struct hf_op *op, struct hf_job_facts facts)
+{
+    return facts.listed_ms && !facts.is_removed &&
+           facts.listed_ms <= now_ms(op) + HF_CLOCK_TOLERANCE_MS;
+}
+
+static bool needs_mark(const struct hf_op *op, const struct hf_cron_job *job)
+{
+    const struct hf_core *core = op->core;
+    const struct hf_job_entry *entry = hf_job_index_find(&core->jobs, job->key);
+
+    if (!job->since_ms ||
+        (core->options.map && !hf_map_admits(&core->seal.map, job->key)))
+        return false;
+    return !entry || !is_marked(op, entry->facts);
+}
+
+/* Read the record of the first job from `next` on that needs a mark, or finish.
+ */
+static void mark_from(struct hf_op *op, size_t next)
+{
+    const struct hf_cron_list *list = &op->request->in.cron;
+
+    while (next < list->job_count && !needs_mark(op, &list->jobs[next]))
+        next++;
+    op->u.cron_sync.next = next;
+    op->state = READ_JOB;
+    if (next < list->job_count)
+        hf_job_send_read(op, list->jobs[next].key);
+    else
+        hf_op_finish(op, HF_ANSWER_DONE);
+}
+
+static void mark_job(struct hf_op *op)
+{
+    const char *identity = op->request->caller.identity;
+    struct hf_job job;
+
+    if (hf_job_remember(op, hf_txn_record(&op->txn, 0))) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
+        return;
+    }
+    hf_job_get(op, &job);
+    /* Replacing a damaged record would reopen the job's period. */
+    if (op->job.is_damaged || hf_job_has_no_room(op) ||
+        is_marked(op, hf_job_facts_of(&job))) {
+        mark_from(op, op->u.cron_sync.next + 1);
+        return;
+    }
+    if (!op->job.revision)
+        hf_key_hash(identity, strlen(identity), job.expected_by);
+    job.listed_ms = now_ms(op);
+    job.is_removed = false;
+    op->state = WRITE_JOB;
+    hf_job_send_write(op, &job);
+}
+
+static void take_revision(struct hf_op *op)
+{
+    if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, 0)) &&
+        op->u.cron_sync.retries++ < RETRIES_MAX) {
+        hf_seal_forget(op->core);
+        start(op);
+        return;
+    }
+    op->u.cron_sync.wait = hf_index_wait_for_answer(op);
+    hf_job_index_open(op->core, &op->txn.send.store.identity);
+    write_when_current(op);
+}
+
+static void answer(struct hf_op *op, struct hf_send *send)
+{
+    (void)send;
+    if (!hf_op_is_committed(op))
+        return;
+    if (op->state == READ_REVISION)
+        take_revision(op);
+    else if (op->state == WRITE_LIST)
+        mark_from(op, 0);
+    else if (op->state == READ_JOB)
+        mark_job(op);
+    else if (!op->txn.branch.held && op->u.cron_sync.retries++ < RETRIES_MAX)
+        mark_from(op, op->u.cron_sync.next);
+    else
+        mark_from(op, op->u.cron_sync.next + 1);
+}
+
+const struct hf_op_kind hf_op_cron_sync = {
+    .name = "CRON_SYNC",
+    .size = sizeof(((struct hf_op *)0)->u.cron_sync),
+    .start = start,
+    .answer = answer,
+    .timer = write_when_current,
+    /* The jobs are in the client's memory. */
+    .gone = hf_op_end,
+};
