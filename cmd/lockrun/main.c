@@ -6,11 +6,13 @@
  */
 #include <fcntl.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <sys/auxv.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "client/job/cron.h"
 #include "client/open.h"
 #include "cmd/lockrun/dry_run.h"
 #include "cmd/lockrun/explain.h"
@@ -172,6 +174,9 @@ int main(int argc, char **argv)
     } else {
         hf_open_prepare(&sys, options.store);
         read_defaults(&sys, &say_, &options, &config);
+        /* The variable must survive the exec above, but not reach the job. */
+        if (getenv(HF_BY_HAND_VARIABLE) && !unsetenv(HF_BY_HAND_VARIABLE))
+            options_set_by_hand(&options);
         if (!options.is_dry_run)
             run_command(&sys, &options, closed);
         status = dry_run(&sys, &options, &out, &error);

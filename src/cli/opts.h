@@ -128,6 +128,7 @@ struct hf_opt {
     /* The maximum, in the same unit. For SPAN and TEXT, 0 means no limit. */
     int64_t most;
     bool takes_forever; /* SPAN: also accepts the word "forever" */
+    bool takes_off;     /* SPAN: also accepts the word "off", which gives 0 */
     /* WORD: the accepted values, terminated by NULL. */
     const char *const *words;
     int value; /* CHOICE: the value to store */

@@ -60,6 +60,10 @@ static enum hf_err set_span(const struct hf_opt_match *match, const char *value,
         *member = (struct hf_opt_span){true, HF_SPAN_FOREVER};
         return HF_ERR_OK;
     }
+    if (row->takes_off && strcmp(value, "off") == 0) {
+        *member = (struct hf_opt_span){.is_given = true};
+        return HF_ERR_OK;
+    }
     if (hf_duration_parse(value, &span, &why))
         return hf_opt_error(match, error, "%s%s", why.text, or_forever);
     if (span.ns < row->least && row->least == 1)

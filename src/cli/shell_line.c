@@ -249,3 +249,37 @@ void shell_line_programs(const char *line, char *to, size_t size)
                                  used ? ", " : "", name.text);
     }
 }
+
+bool shell_is_generic_program(const char *name)
+{
+    return word_is(name, PREPARATIONS " " WRAPPERS " " INTERPRETERS);
+}
+
+void shell_line_main_program(const char *line, char *to, size_t size)
+{
+    char programs[256];
+
+    shell_line_programs(line, programs, sizeof(programs));
+    snprintf(to, size, "sh");
+    for (const char *at = programs; *at && shell_is_generic_program(to);) {
+        size_t length = strcspn(at, ",");
+
+        snprintf(to, size, "%.*s", (int)length, at);
+        at += length + strspn(at + length, ", ");
+    }
+}
+
+const char *shell_line_comment(const char *line)
+{
+    struct shell_scan scan = {.rest = line};
+
+    for (;;) {
+        while (shell_scan_next(&scan))
+            continue;
+        scan.rest += strspn(scan.rest, " \t");
+        if (!*scan.rest || *scan.rest == '#')
+            return *scan.rest ? scan.rest : NULL;
+        /* The scan has stopped at <<. */
+        scan.rest += strspn(scan.rest, DIGITS "<");
+    }
+}

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Finds the words and operators of a line for sh(1), well enough to name its
- * programs and to see its plain mistakes. This is no parser: nothing that runs
- * or locks depends on it.
+ * programs and to see its plain mistakes. This is no parser. But the keys of
+ * crontab lines depend on shell_line_comment and shell_line_main_program, so
+ * their results must not change.
  */
 #ifndef HF_CLI_SHELL_LINE_H
 #define HF_CLI_SHELL_LINE_H
@@ -54,5 +55,16 @@ bool shell_command_runs(char *const *argv, const char *programs);
  * program, as in "nice, php, cron.php". The result may be "".
  */
 void shell_line_programs(const char *line, char *to, size_t size);
+
+/* Like shell_line_programs, but write only the first program that is neither a
+ * wrapper nor an interpreter, or else the last one, or else "sh". */
+void shell_line_main_program(const char *line, char *to, size_t size);
+
+/* Return whether a program of this name says little about what a line is for,
+ * as with cd, nice or php. */
+bool shell_is_generic_program(const char *name);
+
+/* Return the unquoted # that begins the line's comment, or NULL. */
+const char *shell_line_comment(const char *line);
 
 #endif

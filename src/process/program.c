@@ -98,23 +98,28 @@ bool program_folder(char to[PATH_MAX])
     return true;
 }
 
-static bool make_absolute(const char *path, char absolute[PATH_MAX])
+bool program_join(const char *folder, const char *path, char absolute[PATH_MAX])
 {
-    size_t size = 0;
+    size_t size = path[0] == '/' ? 0 : strlen(folder) + 1;
 
-    if (path[0] != '/') {
-        if (!program_folder(absolute))
-            return false;
-        size = strlen(absolute);
-        absolute[size++] = '/';
-    }
     if (size + strlen(path) >= PATH_MAX) {
         errno = ENAMETOOLONG;
         return false;
     }
+    if (size) {
+        memmove(absolute, folder, size - 1);
+        absolute[size - 1] = '/';
+    }
     memcpy(absolute + size, path, strlen(path) + 1);
     normalize_path(absolute);
     return true;
+}
+
+static bool make_absolute(const char *path, char absolute[PATH_MAX])
+{
+    if (path[0] == '/')
+        return program_join("", path, absolute);
+    return program_folder(absolute) && program_join(absolute, path, absolute);
 }
 
 /* ---- finding ------------------------------------------------------------ */

@@ -62,6 +62,12 @@ const char *program_next(const char *folders, const char *name,
  */
 bool program_folder(char to[PATH_MAX]);
 
+/* Makes `path` absolute as if `folder` were the working directory, without
+ * looking at any file. `folder` may be `absolute` itself. Returns false and
+ * sets errno if the result is too long. */
+bool program_join(const char *folder, const char *path,
+                  char absolute[PATH_MAX]);
+
 /*
  * Describes the command for other users who look at the lock. The description
  * is the program's path, plus the first argument if that is a file, such as the

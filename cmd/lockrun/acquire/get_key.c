@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/call.h"
+#include "client/job/cron.h"
 #include "client/local/refusals.h"
 #include "cmd/lockrun/acquire/nested.h"
 #include "cmd/lockrun/holder/busy.h"
@@ -21,6 +22,28 @@
  * we check. */
 #define DYING_WAIT hf_span_ms(500)
 enum { DYING_STEP_NS = 3000000 };
+
+/*
+ * Cron makes up for minutes that it has missed. So its run belongs to the job's
+ * last scheduled time, and not to the present minute. The schedule file has the
+ * keys of the built-in class, because it is written without asking an arbiter.
+ */
+static void allow_for_late_start(const struct run *run,
+                                 struct hf_job_run *job_run)
+{
+    char key[HF_KEY_SIZE];
+    struct hf_error ignored;
+    int64_t last_ms;
+
+    if (!job_run->may_repeat ||
+        !hf_supports(run->fsm.transport, HF_FEATURE_MANY_HOSTS) ||
+        naming_key(run->options, &run->program, &hf_class_batch, key, &ignored))
+        return;
+    last_ms = hf_cron_last_time(key, job_run->started_ms);
+    if (last_ms && last_ms < job_run->period_start_ms &&
+        hf_cron_is_parent(run->options->is_cron_shell))
+        job_run->period_start_ms = last_ms;
+}
 
 void run_choose_key(struct run *run)
 {
@@ -36,6 +59,7 @@ void run_choose_key(struct run *run)
         return;
     }
     once_set_period(run->options, &run->fsm.rules, &job_run);
+    allow_for_late_start(run, &job_run);
     fsm_set_key(&run->fsm, key);
     fsm_set_job_run(&run->fsm, &job_run);
     say_step(&run->say, "class %s, key %s", run->fsm.rules.name, key);
@@ -213,7 +237,7 @@ void run_await_dying_holder(struct run *run)
  */
 static const char *name_of_lock(const struct run *run)
 {
-    return run->options->key ? run->fsm.key : "this job's lock";
+    return run_is_named(run) ? run->fsm.key : "this job's lock";
 }
 
 /*
@@ -228,7 +252,7 @@ static void say_refused(const struct run *run, const char *what)
 
     say(&run->say, "%s; nothing was run; for details: lockctl%s%s %s%s", what,
         store ? " --store=" : "", store ? store : "",
-        run->options->key ? "show " : "ls", run->options->key ? key : "");
+        run_is_named(run) ? "show " : "ls", run_is_named(run) ? key : "");
 }
 
 static void report_busy(struct run *run)
@@ -288,11 +312,13 @@ static void report_duplicate(struct run *run)
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
     const char *what;
 
-    (void)hf_buf_printf(&text, "%s ", options->key ? run->fsm.key : "this job");
-    once_describe_duplicate(&run->fsm.job_run, answer, &text);
+    (void)hf_buf_printf(&text, "%s ",
+                        run_is_named(run) ? run->fsm.key : "this job");
+    once_describe_duplicate(options, &run->fsm.job_run, answer, &text);
     what = text.data ? text.data : run->fsm.key;
     run_set_reason(run, what);
-    if (answer->is_other_job || (!options->skips && isatty(STDERR_FILENO)))
+    if (once_is_other_job(options, answer) ||
+        (!options->skips && isatty(STDERR_FILENO)))
         say(&run->say,
             "%s; nothing was run; --once-per=off runs it all the same", what);
     else

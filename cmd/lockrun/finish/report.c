@@ -73,8 +73,9 @@ static struct hf_holder describe_run(const struct run *run)
 
 static void write_log(const struct run *run, bool is_refused, int status)
 {
-    const char *event = is_refused ? "busy" : "failure";
-    int priority = is_refused ? LOG_NOTICE : LOG_ERR;
+    bool has_failed = status && !is_refused;
+    const char *event = has_failed ? "failure" : "output";
+    int priority = has_failed ? LOG_ERR : LOG_NOTICE;
     struct hf_holder who = describe_run(run);
     const char *program = run->options->line && who.program[0]
                               ? who.program
@@ -82,11 +83,15 @@ static void write_log(const struct run *run, bool is_refused, int status)
     char entry[ENTRY_SIZE];
     char text[TEXT_SIZE];
 
-    if (is_refused)
+    if (is_refused) {
+        event = "busy";
         snprintf(entry, sizeof(entry), "%s; nothing was run", run->reason);
-    else
+    } else if (!has_failed) {
+        snprintf(entry, sizeof(entry), "%s has exited with 0", run->fsm.key);
+    } else {
         snprintf(entry, sizeof(entry), "%.600s failed: %s",
                  run->fsm.key[0] ? run->fsm.key : program, run->reason);
+    }
     /* Escape the text, so that a newline in a holder's note cannot start
      * another field of the journal entry. */
     hf_escape_cut(text, REASON_SIZE, entry, strlen(entry));
@@ -142,10 +147,11 @@ void report_output(struct run *run, int status)
     if (!run->output.pid)
         return;
     output_decide(&run->output, status != 0);
-    if (status == 0)
+    if (status == 0 && run->options->log.index == LOG_TO_NONE)
         return;
     output_read_tail(&run->output, TAIL_WAIT_MS);
-    if (run->fsm.rules.keep_output && run->is_released && run->output.tail[0])
+    if (status && run->fsm.rules.keep_output && run->is_released &&
+        run->output.tail[0])
         send_output(run);
 }
 
@@ -173,8 +179,9 @@ static void report_silent_failure(const struct run *run)
 {
     struct hf_holder who = describe_run(run);
 
-    say(&run->say, "%s failed on %s and printed nothing: %s", who.program,
-        who.host, run->reason);
+    say(&run->say, "%s failed on %s and printed nothing: %s",
+        run->options->job_name[0] ? run->fsm.key : who.program, who.host,
+        run->reason);
 }
 
 static void start_failure_hook(struct run *run, int status)
@@ -197,8 +204,9 @@ static void start_failure_hook(struct run *run, int status)
 void report_end(struct run *run, int status)
 {
     bool is_refused =
-        run->fsm.outcome.cause &&
-        strcmp(run->fsm.outcome.cause, hf_err_name(HF_ERR_BUSY)) == 0;
+        run_is_paused(run) ||
+        (run->fsm.outcome.cause &&
+         strcmp(run->fsm.outcome.cause, hf_err_name(HF_ERR_BUSY)) == 0);
     bool has_failed = status != 0 && !is_refused;
     /* If run->reason is set, the failure has already been printed. */
     bool is_silent = has_failed && !run->reason[0];
@@ -210,7 +218,8 @@ void report_end(struct run *run, int status)
     if (!run->fsm.key[0] &&
         (run->options->on_failure || run->options->log.index))
         fsm_set_key(&run->fsm, run->options->whole_key);
-    if ((has_failed || is_refused) && run->options->log.index != LOG_TO_NONE)
+    if ((has_failed || is_refused || run->output.tail[0]) &&
+        run->options->log.index != LOG_TO_NONE)
         write_log(run, is_refused, status);
     if (has_failed)
         start_failure_hook(run, status);

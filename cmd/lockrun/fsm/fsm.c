@@ -76,6 +76,8 @@ void fsm_expect_request(const struct fsm *fsm, struct hf_request *request)
     request->in.acquire.was_refused = fsm->outcome.was_refused;
     request->in.acquire.every_ms =
         hf_span_to_ms_up(fsm->options->expect_every.span);
+    if (!request->in.acquire.every_ms)
+        request->in.acquire.every_ms = HF_EXPECT_OFF;
     fsm_address_record(fsm, request);
 }
 

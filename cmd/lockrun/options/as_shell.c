@@ -3,17 +3,11 @@
 #include "cmd/lockrun/options/as_shell.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
 #include <unistd.h>
-
-#include "cli/shell_words.h"
-#include "client/job/command_key.h"
-#include "cmd/lockrun/options/options.h"
-#include "process/program.h"
 
 /* Whether `shell` is lockrun, also under the name by which we were called. */
 static bool is_lockrun(const char *shell, const char *called_as)
@@ -42,55 +36,58 @@ static enum hf_err restore_environment(const char *called_as,
     return HF_ERR_OK;
 }
 
-/* Writes the default note, or "" if its parts are unknown or too long. */
-static void make_note(char note[HF_NOTE_SIZE])
+enum hf_err as_shell_parse(const char *options, const char *line,
+                           struct shell_call *call, struct hf_error *error)
 {
-    const char *user = getenv("LOGNAME");
-    char folder[PATH_MAX];
-
-    if (!user || !program_folder(folder) ||
-        snprintf(note, HF_NOTE_SIZE, HF_CRON_NOTE, user, folder) >=
-            HF_NOTE_SIZE)
-        note[0] = '\0';
-}
-
-/*
- * Executes `lockrun WORDS -c LINE`. The options must be on the real command
- * line, because lockrun passes that on when it executes its helper for HTTPS.
- * They are checked first, so that an error can say where they came from.
- */
-static enum hf_err exec_with_options(const struct shell_words *words,
-                                     char **argv, struct hf_error *error)
-{
-    const char *path = (const char *)getauxval(AT_EXECFN);
-    char note[sizeof("--note=") + HF_NOTE_SIZE] = "--note=";
-    /* The note comes first, so that one in the words replaces it. */
-    char *command[SHELL_WORDS_MAX + 5] = {argv[0], note};
-    struct lockrun_options options;
+    struct shell_words *words = &call->words;
+    char name[JOB_NAME_SIZE];
     struct hf_opts opts;
+    int count = 0;
 
+    if (shell_words_split(words, options, strlen(options), error))
+        return hf_error_wrap(error, "LOCKRUN_OPTIONS");
     /* BusyBox's crond obeys SHELL, but drops other variables. A line that is
      * meant for one host of a fleet would then run on all of them. */
     if (!words->count)
         return hf_error_set(
             error, HF_ERR_CONFIG,
             "SHELL is lockrun, but LOCKRUN_OPTIONS is not set, so nothing was "
-            "run; set it to --class=batch (one run for all hosts) or "
+            "run; set it to --class=batch --namespace=NAME (one run for all "
+            "hosts) or "
             "--class=default (one on each host); with BusyBox's crond, write "
             "lockrun OPTIONS -c 'LINE' instead");
-    make_note(note + strlen(note));
-    memcpy(command + 2, words->words, words->count * sizeof(*command));
-    memcpy(command + 2 + words->count, argv + 1, 2 * sizeof(*command));
-    if (options_read((int)words->count + 4, command, &options, &opts, error))
+    if (job_name_read(line, name, error))
+        return error->code;
+    call->argv[count++] = (char *)(uintptr_t) "lockrun";
+    call->argv[count++] = (char *)(uintptr_t) "--internal-cron-shell";
+    for (size_t i = 0; i < words->count; i++)
+        call->argv[count++] = words->words[i];
+    call->argv[count++] = (char *)(uintptr_t) "-c";
+    call->argv[count++] = (char *)(uintptr_t)line;
+    call->argv[count] = NULL;
+    if (options_read(count, call->argv, &call->options, &opts, error))
         return hf_error_wrap(error, "LOCKRUN_OPTIONS");
-    if (options.line != argv[2])
+    if (call->options.line != line)
         return hf_error_set(
             error, HF_ERR_USAGE,
             "LOCKRUN_OPTIONS may contain only options with their values, and "
             "neither -- nor a command; nothing was run");
-    if (restore_environment(argv[0], error))
+    return HF_ERR_OK;
+}
+
+/*
+ * Executes `lockrun WORDS -c LINE`. The options must be on the real command
+ * line, because lockrun passes that on when it executes its helper for HTTPS.
+ */
+static enum hf_err exec_with_options(struct shell_call *call, char *called_as,
+                                     struct hf_error *error)
+{
+    const char *path = (const char *)getauxval(AT_EXECFN);
+
+    if (restore_environment(called_as, error))
         return error->code;
-    execv(path, command);
+    call->argv[0] = called_as;
+    execv(path, call->argv);
     return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                               "cannot start %s", path);
 }
@@ -104,17 +101,16 @@ enum hf_err as_shell_prepare(int argc, char **argv, struct hf_error *error)
 {
     const char *shell = getenv("SHELL");
     const char *options = getenv("LOCKRUN_OPTIONS");
-    struct shell_words words = {.count = 0};
+    struct shell_call call;
     enum hf_err err;
 
     if (argc < 1 || !shell || !is_lockrun(shell, argv[0]))
         return HF_ERR_OK;
     if (!as_shell_line(argc, argv))
         return restore_environment(argv[0], error);
-    if (options && shell_words_split(&words, options, strlen(options), error))
-        err = hf_error_wrap(error, "LOCKRUN_OPTIONS");
-    else
-        err = exec_with_options(&words, argv, error);
-    shell_words_clear(&words);
+    err = as_shell_parse(options ? options : "", argv[2], &call, error);
+    if (!err)
+        err = exec_with_options(&call, argv[0], error);
+    shell_words_clear(&call.words);
     return err;
 }

@@ -7,7 +7,24 @@
 #ifndef LOCKRUN_AS_SHELL_H
 #define LOCKRUN_AS_SHELL_H
 
-#include "base/err.h"
+#include "cli/shell_words.h"
+#include "cmd/lockrun/options/options.h"
+
+/* A call of lockrun, and what it means. It points into itself, and must not be
+ * moved. */
+struct shell_call {
+    struct shell_words words;
+    char *argv[SHELL_WORDS_MAX + 5];
+    struct lockrun_options options;
+};
+
+/*
+ * Parses `line` as lockrun does below LOCKRUN_OPTIONS=`options`, and acts on
+ * nothing. `call` then points into `line`. Clear call->words even after an
+ * error. Errors: CONFIG, USAGE, NOMEM.
+ */
+enum hf_err as_shell_parse(const char *options, const char *line,
+                           struct shell_call *call, struct hf_error *error);
 
 /*
  * Does nothing unless SHELL names lockrun. Otherwise puts the real shell into

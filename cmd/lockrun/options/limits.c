@@ -8,6 +8,7 @@
 
 #include "base/duration.h"
 #include "client/session/deadline.h"
+#include "cmd/lockrun/options/job_key.h"
 #include "cmd/lockrun/options/once.h"
 
 /* Checks that the duration of an option, if it was given, is between `least_ms`
@@ -73,6 +74,27 @@ static enum hf_err check_slots(const struct lockrun_options *options,
     return HF_ERR_OK;
 }
 
+static enum hf_err check_cron_line(const struct lockrun_options *options,
+                                   const struct hf_class *rules,
+                                   bool is_one_host, struct hf_error *error)
+{
+    if (!options->is_cron_line || !job_class_is_for_fleet(rules))
+        return HF_ERR_OK;
+    if (!options->namespace && !options->key)
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "class %s runs a line once for all hosts, so LOCKRUN_OPTIONS needs "
+            "a --namespace, such as shop/prod; lockctl cron convert adds it",
+            rules->name);
+    if (is_one_host)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "a crontab line of class %s needs an arbiter, but "
+                            "the store is a file, which other hosts do not "
+                            "see; enroll this host, or use --class=default",
+                            rules->name);
+    return HF_ERR_OK;
+}
+
 enum hf_err limits_check(const struct lockrun_options *options,
                          const struct hf_class *rules, bool is_one_host,
                          struct hf_error *error)
@@ -100,6 +122,8 @@ enum hf_err limits_check(const struct lockrun_options *options,
     if (!err && rules->hold_max_ms > 0)
         err = check_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
                          rules, error);
+    if (!err)
+        err = check_cron_line(options, rules, is_one_host, error);
     if (!err && is_one_host && options->requires_arbiter)
         err = hf_error_set(
             error, HF_ERR_CONFIG,

@@ -65,11 +65,18 @@ void once_set_period(const struct lockrun_options *options,
     run->period_ms = period_ms == HF_PERIOD_OFF ? 0 : period_ms;
     run->period_start_ms =
         run->period_ms ? hf_period_start(run->period_ms, run->started_ms) : 0;
-    run->until_success = run->period_ms && options->is_until_success;
+    run->until_success =
+        options->is_by_hand || (run->period_ms && options->is_until_success);
     /* A standby waits for as long as the service runs on another host. */
     run->is_service =
-        options->restarts ||
-        (!run->period_ms && options->wait.span.ns == HF_SPAN_FOREVER.ns);
+        options->restarts || (!run->period_ms && !options->is_by_hand &&
+                              options->wait.span.ns == HF_SPAN_FOREVER.ns);
+}
+
+bool once_is_other_job(const struct lockrun_options *options,
+                       const struct hf_acquire_out *answer)
+{
+    return answer->is_other_job && !options->job_name[0];
 }
 
 struct hf_hold_info once_earlier_run(const struct hf_acquire_out *answer,
@@ -84,7 +91,8 @@ struct hf_hold_info once_earlier_run(const struct hf_acquire_out *answer,
     return info;
 }
 
-void once_describe_duplicate(const struct hf_job_run *run,
+void once_describe_duplicate(const struct lockrun_options *options,
+                             const struct hf_job_run *run,
                              const struct hf_acquire_out *answer,
                              struct hf_buf *to)
 {
@@ -100,7 +108,7 @@ void once_describe_duplicate(const struct hf_job_run *run,
         run->until_success ? ", with one attempt in a minute" : "",
         who.program[0] ? who.program : "a program", where,
         hf_date_print(who.since_wall_ms).text);
-    if (answer->is_other_job)
+    if (once_is_other_job(options, answer))
         (void)hf_buf_printf(
             to,
             " (uid %" PRIu32 ", once per %s), which is another program, user "

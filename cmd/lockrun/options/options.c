@@ -126,6 +126,30 @@ static enum hf_err read_command(struct lockrun_options *options,
     return HF_ERR_OK;
 }
 
+static enum hf_err read_job_name(struct lockrun_options *options,
+                                 struct hf_error *error)
+{
+    options->is_cron_line =
+        options->line && (options->is_cron_shell || options->namespace);
+    if (options->namespace && !options->line && !options->is_cron_shell)
+        return refuse(error, "--namespace is for crontab lines and -c; name "
+                             "the lock of a command with --key");
+    if (!options->is_cron_line)
+        return HF_ERR_OK;
+    if (options->namespace && options->key)
+        return refuse(
+            error,
+            "--key names the whole key, so it cannot be used with --namespace");
+    if (options->namespace && job_namespace_check(options->namespace, error))
+        return error->code;
+    if (job_name_read(options->line, options->job_name, error))
+        return error->code;
+    if (options->job_name[0] && options->key)
+        return refuse(error, "the line has both \"# job:\" and --key; replace "
+                             "--key by --namespace");
+    return HF_ERR_OK;
+}
+
 enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
                          struct hf_opts *opts, struct hf_error *error)
 {
@@ -160,12 +184,22 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
     if (options->key &&
         hf_key_complete(options->key, options->whole_key, error))
         return error->code;
-    /* lockctl doctor uses --explain to have the other options checked. */
+    if (read_job_name(options, error))
+        return error->code;
     if (options->explained.is_given && opts->operand_count > 0)
         return refuse(error, "only options and their values may be given here");
     if (options->explained.is_given)
         return HF_ERR_OK;
     return read_command(options, opts, error);
+}
+
+void options_set_by_hand(struct lockrun_options *options)
+{
+    options->is_by_hand = true;
+    options->once_per_ms = HF_PERIOD_OFF;
+    options->jitter = (struct hf_opt_span){.is_given = false};
+    options->conflict = (struct hf_opt_number){.is_given = false};
+    options->skips = false;
 }
 
 void options_add_defaults(struct lockrun_options *options,

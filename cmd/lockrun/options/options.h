@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "cli/opts.h"
 #include "client/config.h"
+#include "cmd/lockrun/options/job_name.h"
 #include "cmd/lockrun/options/leftover.h"
 
 enum { OUTPUT_DEFAULT, OUTPUT_ON_FAILURE, OUTPUT_ALWAYS };
@@ -38,6 +39,7 @@ struct lockrun_options {
 
     const char *class_name;
     const char *key;
+    const char *namespace;
     struct hf_opt_span ttl;
     struct hf_opt_span grace;
     struct hf_opt_span max_run;
@@ -59,6 +61,7 @@ struct lockrun_options {
     bool is_dry_run;
     bool is_for_keeper;
     struct hf_opt_number explained;
+    bool is_cron_shell;
 
     /* ---- derived by options_read ---- */
     int64_t once_per_ms;    /* as from hf_period_parse; 0 if not given */
@@ -68,6 +71,10 @@ struct lockrun_options {
     char *shell_command[4]; /* the storage for `command` with -c */
     /* The value of --key, completed to a full key; "" without --key. */
     char whole_key[HF_KEY_SIZE];
+    /* The line of -c is named as in a crontab; see job_key.h. */
+    bool is_cron_line;
+    char job_name[JOB_NAME_SIZE]; /* from its "# job:", or "" */
+    bool is_by_hand;              /* see options_set_by_hand */
 };
 
 extern const struct hf_tool lockrun_tool;
@@ -83,5 +90,8 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
  * not given. `options` then points into `config`. */
 void options_add_defaults(struct lockrun_options *options,
                           const struct hf_config *config);
+/* Changes the options of a crontab line for `lockctl run`: the job starts at
+ * once, uses up no period, and says why if it cannot start. */
+void options_set_by_hand(struct lockrun_options *options);
 
 #endif

@@ -111,7 +111,6 @@ void run_prepare(struct run *run)
     /* This moment decides the run's period, so nothing that waits comes first.
      */
     job_run.started_ms = run->sys->wall(run->sys).ns / 1000000;
-    job_run.is_expected = run->options->expect_every.is_given;
     if (open_events(run) || get_random(run, &random, sizeof(random)) ||
         find_program(run))
         return;

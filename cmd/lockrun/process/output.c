@@ -181,11 +181,9 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     (void)ioctl(pipe_fd, FIONREAD, &left);
     for (int got = 1; left > 0 && got > 0; left -= got)
         got = copy_piece(&collector);
-    if (prints) {
-        (void)send(lockrun_fd, collector.tail, collector.tail_size,
-                   MSG_NOSIGNAL);
+    (void)send(lockrun_fd, collector.tail, collector.tail_size, MSG_NOSIGNAL);
+    if (prints)
         print_kept(&collector);
-    }
     /* Keep reading and discard the data, so that processes that were left
      * running do not die of SIGPIPE. */
     descriptors_close_all_but(&pipe_fd, 1);

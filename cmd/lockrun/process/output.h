@@ -37,7 +37,7 @@ int output_start(struct output *output, const struct say *say);
  * the output. Does not wait. */
 void output_decide(const struct output *output, bool prints);
 /* Sets output->tail, if the collector sends it within `wait_ms`. It does so
- * after output_decide has told it to print, and before it prints. */
+ * after output_decide, and before it prints. */
 void output_read_tail(struct output *output, int wait_ms);
 
 #endif

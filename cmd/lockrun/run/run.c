@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/job/cron.h"
+#include "cmd/lockrun/messages/mailed.h"
 #include "cmd/lockrun/process/clock_watch.h"
 #include "cmd/lockrun/process/ending_signal.h"
 
@@ -80,9 +82,25 @@ void run_print_store_notice(struct run *run)
         say(&run->say, "%s", notice);
 }
 
+bool run_is_named(const struct run *run)
+{
+    return run->options->key || run->options->is_cron_line;
+}
+
+bool run_is_paused(const struct run *run)
+{
+    const char *cause = run->fsm.outcome.cause;
+
+    /* A line that has emptied a file outside the lock must not be silent. */
+    return cause && strcmp(cause, hf_err_name(HF_ERR_FROZEN)) == 0 &&
+           !run->options->is_by_hand &&
+           (run->options->is_cron_shell || hf_cron_is_parent(false)) &&
+           !is_output_outside_lock();
+}
+
 const char *run_name(const struct run *run)
 {
-    return run->options->key ? run->fsm.key : run->program.absolute;
+    return run_is_named(run) ? run->fsm.key : run->program.absolute;
 }
 
 const char *run_named_store(const struct run *run)
@@ -108,8 +126,11 @@ void run_report_error(struct run *run)
     const struct hf_error *error = &run->fsm.error;
 
     run_set_reason(run, error->text);
-    if (error->code == HF_ERR_NOSPACE &&
-        !hf_store_is_remote(run->sys, hf_store_name(run->options->store).text))
+    if (run_is_paused(run))
+        say_step(&run->say, "%s", error->text);
+    else if (error->code == HF_ERR_NOSPACE &&
+             !hf_store_is_remote(run->sys,
+                                 hf_store_name(run->options->store).text))
         say(&run->say,
             "%s; a job that frees space can use separate locks in memory, with "
             "--store=/dev/shm/holdfast-%u.db",

@@ -57,6 +57,11 @@ struct run {
 /* If --store or HOLDFAST_STORE named the store, returns the address or path of
  * the open store. Otherwise returns NULL. */
 const char *run_named_store(const struct run *run);
+/* Whether the key is a name that tells a person which job this is. */
+bool run_is_named(const struct run *run);
+/* Whether a freeze has refused an attempt of cron. That is no failure, because
+ * somebody has paused the job on purpose. */
+bool run_is_paused(const struct run *run);
 /* Returns the name of the job for messages: the key if the user chose it,
  * otherwise the program's path. Valid once the key has been requested. */
 const char *run_name(const struct run *run);

@@ -20,10 +20,6 @@ enum { HF_COMMAND_HASH_SIZE = 17 }; /* 16 hexadecimal digits and a NUL */
             (char *)(uintptr_t)(line), NULL                                    \
     }
 
-/* The format of the default note of a run for which lockrun is cron's shell.
- * It takes the user and the working directory, which the hash does not show. */
-#define HF_CRON_NOTE "crontab of %s in %s"
-
 /* Whether the command line could mean something else in another working
  * directory. */
 bool hf_command_depends_on_folder(char *const *command);
