@@ -20,8 +20,8 @@
 #include "client/remote/failover.h"
 #include "client/remote/remote.h"
 #include "client/remote/remote_open.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cron/mistakes.h"
-#include "cmd/lockctl/cron/split_lines.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/trial_job.h"
 
@@ -42,6 +42,9 @@ struct doctor {
     struct lockctl *ctl;
     struct hf_json json;
     enum level worst;
+    unsigned counts[FAILURE + 1]; /* of the checks with each level */
+    /* The last finding about a crontab, which the next lines may repeat. */
+    uint64_t last_finding;
     /* This host's certificate has been checked already. */
     bool has_seen_host;
     struct hf_http_client *http;
@@ -61,6 +64,7 @@ report_check(struct doctor *doctor, enum level level, const char *check,
     va_start(args, format);
     (void)vsnprintf(found, sizeof(found), format, args);
     va_end(args);
+    doctor->counts[level]++;
     if (level > doctor->worst)
         doctor->worst = level;
     if (doctor->ctl->options.is_json) {
@@ -74,8 +78,9 @@ report_check(struct doctor *doctor, enum level level, const char *check,
         hf_json_object_end(&doctor->json);
         return;
     }
-    hf_escape_line(out, "%-7s  %-11s  %s: %s%s%s", level_names[level], check,
-                   where, found, level ? "; " : "", level ? remedy : "");
+    if (level != OK)
+        hf_escape_line(out, "%-7s  %-11s  %s: %s; %s", level_names[level],
+                       check, where, found, remedy);
 }
 
 /* ---- fetching and reading metrics ---------------------------------------- */
@@ -453,23 +458,41 @@ static void check_all(struct doctor *doctor)
         hf_buf_clear(&doctor->calls[i].answer);
 }
 
-static void report_cron_mistake(void *doctor, const char *where,
-                                const char *found, const char *remedy)
+/* A mistake in a variable stops all lines below it, and is reported only once.
+ */
+static void report_cron_finding(void *context,
+                                const struct cron_finding *finding)
 {
-    report_check(doctor, WARNING, "crontab", where, remedy, "%s", found);
+    const struct crontab_settings *settings = &finding->line->settings;
+    struct doctor *doctor = context;
+    uint64_t hash = hf_fnv((uintptr_t)settings->options, finding->found,
+                           strlen(finding->found));
+
+    if (!finding->problem || !settings->has_lockrun_as_shell ||
+        !settings->options[0] || hash != doctor->last_finding)
+        report_check(doctor, WARNING, "crontab",
+                     crontab_where(finding->line).text, finding->remedy, "%s",
+                     finding->found);
+    doctor->last_finding = hash;
 }
 
 static void check_crontabs(struct doctor *doctor)
 {
-    unsigned count = cron_find_mistakes(report_cron_mistake, doctor);
+    struct user_jobs model;
     struct hf_error error;
+    unsigned count;
 
-    /* After a failure, the request might only wait for its timeout. */
-    if (count && doctor->has_seen_host && doctor->worst != FAILURE &&
-        cron_find_split_lines(doctor->ctl, report_cron_mistake, doctor, &error))
-        report_check(
-            doctor, WARNING, "crontab", "this host", "try lockctl jobs",
-            "its lines were not compared with the jobs: %s", error.text);
+    /* After a failure, a request might only wait for its timeout. Most mistakes
+     * are found without the store. */
+    doctor->ctl->is_quiet = true;
+    if (doctor->worst != FAILURE && lockctl_open(doctor->ctl, true, &error))
+        lockctl_close(doctor->ctl);
+    model = user_jobs_model(doctor->ctl);
+    model.report = report_cron_finding;
+    model.context = doctor;
+    if (cron_find_mistakes(&model, &count, &error))
+        report_check(doctor, WARNING, "crontab", "this host", "try again",
+                     "not all lines were checked: %s", error.text);
     if (count)
         report_check(doctor, OK, "crontab", "this host", "",
                      "checked %u line%s with lockrun", count,
@@ -509,6 +532,11 @@ int lockctl_doctor(struct lockctl *ctl)
         hf_json_array_end(&doctor.json);
         hf_json_text(&doctor.json, "level", level_names[doctor.worst]);
         hf_json_end_line(&doctor.json);
+    } else {
+        (void)hf_buf_printf(&ctl->out, "%u of %u checks have passed\n",
+                            doctor.counts[OK],
+                            doctor.counts[OK] + doctor.counts[WARNING] +
+                                doctor.counts[FAILURE]);
     }
     return (int)doctor.worst;
 }

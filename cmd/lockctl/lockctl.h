@@ -33,6 +33,7 @@ struct lockctl {
     /* The value of --since, in milliseconds before the start of the command;
      * one day by default. */
     int64_t since_ms;
+    bool is_in_shell; /* `lockctl shell` runs this command. */
     bool is_quiet; /* Do not print notes about the store on standard error. */
 };
 

@@ -114,7 +114,7 @@ static int run(struct lockctl *ctl)
 
 int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
 {
-    struct lockctl ctl = {.transport = NULL};
+    struct lockctl ctl = {.is_in_shell = preset != NULL};
     struct hf_error error;
     int status;
 

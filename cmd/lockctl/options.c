@@ -399,17 +399,17 @@ static const struct hf_opt watch_options[] = {
 static const struct hf_opt jobs_options[] = {
     OPT(is_check, FLAG, .names = "check",
         .summary = "For cron: report only problems, and exit with 1.",
-        .help = "Print nothing if all is well, which suits cron. If a job is "
-                "overdue or has failed, or if that cannot be determined, "
+        .help = "Print nothing if all is well, which suits cron. If a job or "
+                "a crontab has a problem, or if that cannot be determined, "
                 "print the reason and exit with 1.")
     OPT(since, TEXT, .names = "since", .argument = "TIME",
-        .summary = "Count the runs since TIME (default: 24h).",
-        .help = "Count the runs since TIME; the default is 24h.")
+        .summary = "Also count the runs since TIME.",
+        .help = "Also count the runs since TIME. With --json the default is 24h.")
     HF_OPT_REFUSED(NULL, "failed", "replaced by --check")
     HF_OPT_END,
 };
 
-static const struct hf_opt forget_options[] = {
+static const struct hf_opt dry_run_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")

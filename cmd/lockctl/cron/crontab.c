@@ -1,27 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the crontabs of this machine; see crontab.h. */
+/* Parses one crontab; see crontab.h. */
 #include "cmd/lockctl/cron/crontab.h"
 
-#include <fcntl.h>
-#include <glob.h>
-#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "base/file.h"
-#include "cli/user.h"
-#include "cmd/lockctl/cluster/child.h"
+#include "api/schedule.h"
+#include "base/array.h"
 
 #define BLANKS " \t"
-enum { FILE_BYTES_MAX = 1 << 20, TIME_FIELDS = 5 };
-
-struct visitor {
-    crontab_visit_fn *visit;
-    void *context;
-};
+enum { TIME_FIELDS = 5 };
 
 /* Ends the field at *rest with a NUL, returns it, and moves *rest to the next.
  */
@@ -50,134 +39,172 @@ static char *trim_value(char *value)
     return value + 1;
 }
 
+static void apply_variable(struct crontab_settings *settings, const char *name,
+                           const char *value)
+{
+    const struct {
+        const char *name;
+        const char **member;
+    } members[] = {
+        {"SHELL", &settings->shell},
+        {"LOCKRUN_SHELL", &settings->real_shell},
+        {"LOCKRUN_OPTIONS", &settings->options},
+        {"HOME", &settings->home},
+        {"HOLDFAST_STORE", &settings->store},
+        {"HOLDFAST_CONFIG", &settings->config},
+        {"HOLDFAST_CLASSES", &settings->classes},
+        {"CRON_TZ", &settings->cron_tz},
+        {"RANDOM_DELAY", &settings->random_delay},
+    };
+
+    for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+        if (strcmp(name, members[i].name) == 0)
+            *members[i].member = value;
+    }
+    if (strcmp(name, "SHELL") != 0)
+        return;
+    settings->has_lockrun_as_shell = strcmp(basename(value), "lockrun") == 0;
+    if (!settings->has_lockrun_as_shell)
+        settings->replaced_shell = value;
+}
+
 /* Applies `text` to `line` if it sets a variable. Returns false if it does not.
  */
 static bool read_variable(char *text, struct crontab_line *line)
 {
     char *end = text + strcspn(text, BLANKS "=");
     char *sign = end + strspn(end, BLANKS);
-    const char *value;
 
     if (*sign != '=')
         return false;
     *end = '\0';
-    value = trim_value(sign + 1);
-    if (strcmp(text, "SHELL") == 0) {
-        line->shell = value;
-        line->has_lockrun_as_shell = strcmp(basename(value), "lockrun") == 0;
-        if (!line->has_lockrun_as_shell)
-            line->replaced_shell = value;
-    } else if (strcmp(text, "LOCKRUN_SHELL") == 0) {
-        line->real_shell = value;
-    } else if (strcmp(text, "LOCKRUN_OPTIONS") == 0) {
-        line->options = value;
-    } else if (strcmp(text, "HOME") == 0) {
-        line->home = value;
+    line->variable = text;
+    line->value = trim_value(sign + 1);
+    line->end =
+        (size_t)(line->value - line->crontab->text) + strlen(line->value);
+    apply_variable(&line->settings, line->variable, line->value);
+    return true;
+}
+
+/* Takes the time fields, and joins them in place with single blanks. */
+static const char *take_schedule(char **rest)
+{
+    char *schedule = take_field(rest);
+
+    for (int i = 1; *schedule != '@' && i < TIME_FIELDS && **rest; i++) {
+        char *end = schedule + strlen(schedule);
+        const char *field = take_field(rest);
+
+        *end = ' ';
+        memmove(end + 1, field, strlen(field) + 1);
+    }
+    return schedule;
+}
+
+/* Cuts off what cron sends to the command's standard input, and replaces each
+ * \% by %. Debian's cron also makes one backslash of two. */
+static void read_command(char *text, struct crontab_line *line)
+{
+    char *to = text;
+
+    line->command = text;
+    while (*text && *text != '%') {
+        if (text[0] == '\\' &&
+            (text[1] == '%' || (text[1] == '\\' && line->crontab->is_debian)))
+            text++;
+        else if (text[0] == '\\' && text[1])
+            *to++ = *text++;
+        *to++ = *text++;
+    }
+    line->end = (size_t)(text - line->crontab->text);
+    line->input = *text ? text + 1 : "";
+    *to = '\0';
+}
+
+/* Debian's cron skips some characters that mean something to other crons. */
+bool crontab_has_bad_schedule(const struct crontab_line *line)
+{
+    return line->command && !crontab_is_at_reboot(line) &&
+           !hf_schedule_digest(line->schedule) &&
+           !strpbrk(line->schedule, "~#");
+}
+
+/* One bad line makes Debian's cron ignore the whole file. */
+static void check_for_debian(struct crontab *crontab,
+                             const struct crontab_line *line, bool has_newline)
+{
+    const char *fault = NULL;
+
+    if (!has_newline)
+        fault = "does not end with a newline";
+    else if (crontab_has_bad_schedule(line))
+        fault = "has no valid schedule";
+    if (fault && !crontab->why_ignored[0])
+        snprintf(crontab->why_ignored, sizeof(crontab->why_ignored),
+                 "line %u %s", line->number, fault);
+}
+
+bool crontab_parse(struct crontab *crontab)
+{
+    struct crontab_settings settings = {
+        .shell = "/bin/sh",
+        .replaced_shell = "/bin/sh",
+        .real_shell = "",
+        .options = "",
+        .home = "",
+        .store = "",
+        .config = "",
+        .classes = "",
+        .cron_tz = "",
+        .random_delay = "",
+    };
+    char *rest = crontab->text;
+
+    for (unsigned number = 1; rest; number++) {
+        char *text = strsep(&rest, "\n");
+        struct crontab_line line = {.crontab = crontab,
+                                    .number = number,
+                                    .start = (size_t)(text - crontab->text),
+                                    .settings = settings};
+
+        text += strspn(text, BLANKS);
+        if (!*text || *text == '#')
+            continue;
+        if (!read_variable(text, &line)) {
+            line.schedule = take_schedule(&text);
+            line.user = crontab->user[0] ? crontab->user : take_field(&text);
+            read_command(text, &line);
+        }
+        settings = line.settings;
+        if (crontab->is_debian)
+            check_for_debian(crontab, &line, rest != NULL);
+        if (!HF_ARRAY_RESERVE(crontab->lines, crontab->count,
+                              crontab->capacity))
+            return false;
+        crontab->lines[crontab->count++] = line;
     }
     return true;
 }
 
-/* Cuts off what cron sends to the command's standard input, and replaces each
- * \% by %. */
-static void cut_input(char *command)
+void crontab_clear(struct crontab *crontab)
 {
-    char *to = command;
-
-    while (*command && *command != '%') {
-        if (command[0] == '\\' && command[1] == '%')
-            command++;
-        else if (command[0] == '\\' && command[1])
-            *to++ = *command++;
-        *to++ = *command++;
-    }
-    *to = '\0';
+    free(crontab->text);
+    free(crontab->lines);
 }
 
-/* `user` is NULL for a system crontab, in which each line names its user. */
-static void visit_text(const struct visitor *visitor, const char *file,
-                       const char *user, char *rest)
+struct phrase crontab_where(const struct crontab_line *line)
 {
-    char where[PATH_MAX + 16];
-    struct crontab_line line = {.where = where,
-                                .shell = "/bin/sh",
-                                .replaced_shell = "/bin/sh",
-                                .real_shell = "",
-                                .options = "",
-                                .home = ""};
-
-    for (unsigned number = 1; rest; number++) {
-        char *text = strsep(&rest, "\n");
-        const char *first;
-
-        text += strspn(text, BLANKS);
-        if (!*text || *text == '#' || read_variable(text, &line))
-            continue;
-        first = take_field(&text);
-        for (int i = 1; *first != '@' && i < TIME_FIELDS; i++)
-            (void)take_field(&text);
-        snprintf(where, sizeof(where), "%s:%u", file, number);
-        line.is_at_reboot = strcmp(first, "@reboot") == 0;
-        line.user = user ? user : take_field(&text);
-        cut_input(text);
-        line.command = text;
-        visitor->visit(visitor->context, &line);
-    }
+    return phrase_of("%s:%u", line->crontab->name, line->number);
 }
 
-/* Cron ignores the copies that editors and package managers leave behind. */
-static bool is_backup(const char *name)
+bool crontab_is_at_reboot(const struct crontab_line *line)
 {
-    return strchr(name, '~') || strstr(name, ".dpkg-") || strstr(name, ".rpm");
+    return line->command && strcmp(line->schedule, "@reboot") == 0;
 }
 
-static void visit_files(const struct visitor *visitor, const char *pattern,
-                        bool are_of_users)
+bool crontab_mentions_lockrun(const struct crontab_line *line)
 {
-    glob_t found = {.gl_pathc = 0};
-
-    (void)glob(pattern, 0, NULL, &found);
-    for (size_t i = 0; i < found.gl_pathc; i++) {
-        const char *path = found.gl_pathv[i];
-        struct hf_buf text = HF_BUF_INIT(FILE_BYTES_MAX);
-        struct stat about;
-
-        if (!is_backup(basename(path)) && !stat(path, &about) &&
-            S_ISREG(about.st_mode) && !hf_file_read(AT_FDCWD, path, &text))
-            visit_text(visitor, path, are_of_users ? basename(path) : NULL,
-                       text.data);
-        hf_buf_clear(&text);
-    }
-    globfree(&found);
-}
-
-static void visit_own_crontab(const struct visitor *visitor)
-{
-    struct child child = {.out = memfd_create("crontab", MFD_CLOEXEC)};
-    struct hf_buf text = HF_BUF_INIT(FILE_BYTES_MAX);
-    struct hf_error ignored;
-
-    if (child.out < 0)
-        return;
-    if (!child_run(&child, CHILD_ARGV("crontab", "-l"), &ignored) &&
-        lseek(child.out, 0, SEEK_SET) == 0 && !hf_read_all(child.out, &text))
-        visit_text(visitor, "your crontab", hf_user_name(geteuid()).text,
-                   text.data);
-    hf_buf_clear(&text);
-    (void)close(child.out);
-}
-
-void crontabs_visit(crontab_visit_fn *visit, void *context)
-{
-    const struct visitor visitor = {visit, context};
-
-    visit_files(&visitor, "/etc/crontab", false);
-    visit_files(&visitor, "/etc/cron.d/*", false);
-    if (geteuid() != 0) {
-        visit_own_crontab(&visitor);
-        return;
-    }
-    /* These are the directories of Debian and BusyBox, Red Hat, and SUSE. */
-    visit_files(&visitor, "/var/spool/cron/crontabs/*", true);
-    visit_files(&visitor, "/var/spool/cron/*", true);
-    visit_files(&visitor, "/var/spool/cron/tabs/*", true);
+    return line->command && (line->settings.has_lockrun_as_shell ||
+                             strstr(line->command, "lockrun") ||
+                             strcmp(basename(line->user), "lockrun") == 0);
 }

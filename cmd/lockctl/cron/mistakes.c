@@ -3,38 +3,32 @@
 #include "cmd/lockctl/cron/mistakes.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fnv.h"
-#include "base/hash_table.h"
 #include "base/words.h"
-#include "cli/shell_line.h"
-#include "cli/shell_words.h"
-#include "cmd/lockctl/cluster/child.h"
+#include "client/job/cron.h"
+#include "cmd/lockctl/cron/exit_status.h"
+#include "cmd/lockctl/cron/line_call.h"
+
+enum { SYNC_LATE_S = 15 * 60 };
 
 struct search {
-    cron_mistake_fn *report;
-    void *context;
+    const struct user_jobs *model;
     unsigned count;
-    /* Where each job was first seen (allocated), by the hash of its name. */
-    struct hf_table jobs;
-    uint64_t checked_options; /* the hash of the last LOCKRUN_OPTIONS */
+    /* These findings are reported once for each crontab. */
+    const struct crontab *last_ignored;
+    const struct crontab *last_unnamed;
 };
 
-/* Moves `scan` to the line's first call of lockrun. Returns false if it has
- * none. Sets *is_piped_into if that call reads another program's output. */
-static bool find_lockrun(struct shell_scan *scan, bool *is_piped_into)
+static void report(const struct search *search, const struct crontab_line *line,
+                   const char *found, const char *remedy)
 {
-    *is_piped_into = false;
-    while (shell_scan_next(scan)) {
-        if (scan->kind == SHELL_SEPARATOR)
-            *is_piped_into = shell_scan_is(scan, "|");
-        if (shell_scan_runs(scan, "lockrun"))
-            return true;
-    }
-    return false;
+    const struct cron_finding finding = {
+        .line = line, .found = found, .remedy = remedy};
+
+    search->model->report(search->model->context, &finding);
 }
 
 /* Whether the rest of the line starts a program, or empties a file. */
@@ -61,7 +55,6 @@ struct lock {
     char class_name[64];
     char key[128];
     char store[128];
-    bool has_retired_option;
 };
 
 /* If the current word is the option `name`, copies its value. */
@@ -84,12 +77,10 @@ static void read_option(struct shell_scan *scan, const char *name, char *value,
 static struct lock read_lock(const char *options)
 {
     struct shell_scan scan = {.rest = options};
-    struct lock lock = {.has_retired_option = false};
+    struct lock lock = {.key = ""};
 
     while (shell_scan_next(&scan) && scan.kind != SHELL_SEPARATOR &&
            !shell_scan_is(&scan, "--")) {
-        lock.has_retired_option |= shell_scan_is(&scan, "--cluster-cron") ||
-                                   hf_begins_with(scan.text, "--hold-min");
         read_option(&scan, "--class", lock.class_name, sizeof(lock.class_name));
         read_option(&scan, "--key", lock.key, sizeof(lock.key));
         read_option(&scan, "--store", lock.store, sizeof(lock.store));
@@ -110,75 +101,9 @@ bool cron_line_is_for_fleet(const struct crontab_line *line)
     struct shell_scan scan = {.rest = line->command};
     bool is_piped_into;
 
-    return (line->has_lockrun_as_shell && is_for_fleet(line->options)) ||
-           (find_lockrun(&scan, &is_piped_into) && is_for_fleet(scan.rest));
-}
-
-static void check_equal_lines(struct search *search,
-                              const struct crontab_line *line)
-{
-    const struct lock lock = read_lock(line->options);
-    const char *const parts[] = {line->user, line->home, lock.class_name,
-                                 lock.key, lock.key[0] ? "" : line->command};
-    uint64_t hash = HF_FNV_START;
-    char found[512];
-    char *first;
-
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-        hash = hf_fnv(hash, parts[i], strlen(parts[i]) + 1);
-    first = hf_table_find(&search->jobs, hash | 1);
-    if (first) {
-        snprintf(found, sizeof(found),
-                 "its %s equals that of %s, so both are one job",
-                 lock.key[0] ? "--key" : "command", first);
-        search->report(
-            search->context, line->where, found,
-            lock.key[0]
-                ? "if they are two jobs, take --key out of LOCKRUN_OPTIONS"
-                : "if they are two jobs, end one line with a comment, "
-                  "such as # weekly");
-        return;
-    }
-    first = strdup(line->where);
-    if (first && !hf_table_add(&search->jobs, hash | 1, first))
-        free(first);
-}
-
-/* Lets lockrun parse these options. They may be another user's, so it must not
- * act on them. With --explain it opens no store and starts no program. */
-static enum hf_err parse_options(const char *options, struct hf_error *error)
-{
-    const char *argv[SHELL_WORDS_MAX + 5] = {"lockrun", "--explain=0"};
-    struct child child = {.is_ours = true};
-    struct shell_words words = {.count = 0};
-    enum hf_err err =
-        shell_words_split(&words, options, strlen(options), error);
-
-    for (size_t i = 0; !err && i < words.count; i++)
-        argv[2 + i] = words.words[i];
-    /* Cron appends these too. */
-    argv[2 + words.count] = "-c";
-    argv[3 + words.count] = ":";
-    if (!err && child_run(&child, argv, error) &&
-        child.status == hf_err_status(HF_ERR_USAGE))
-        err = HF_ERR_USAGE;
-    shell_words_clear(&words);
-    return err;
-}
-
-/* Reports invalid LOCKRUN_OPTIONS at the first of the lines that have them. */
-static void check_options(struct search *search,
-                          const struct crontab_line *line)
-{
-    uint64_t hash = hf_fnv(HF_FNV_START, line->options, strlen(line->options));
-    struct hf_error error;
-
-    hash = hf_fnv(hash, line->where, strcspn(line->where, ":"));
-    if (hash != search->checked_options && parse_options(line->options, &error))
-        search->report(
-            search->context, line->where, error.text,
-            "correct LOCKRUN_OPTIONS; no line below it runs until then");
-    search->checked_options = hash;
+    return (line->settings.has_lockrun_as_shell &&
+            is_for_fleet(line->settings.options)) ||
+           (line_call_find(&scan, &is_piped_into) && is_for_fleet(scan.rest));
 }
 
 /* An inner lockrun with --key is how different jobs exclude each other. */
@@ -189,14 +114,40 @@ static bool is_inner_lock(const char *options)
     return lock.key[0] && strcmp(lock.class_name, "batch") != 0;
 }
 
-static void check_line(void *context, const struct crontab_line *line)
+static void check_crontab(struct search *search,
+                          const struct crontab_line *line)
 {
-    struct search *search = context;
+    const struct crontab *crontab = line->crontab;
+    char name[JOB_NAME_SIZE];
+
+    if (crontab->why_ignored[0] && search->last_ignored != crontab) {
+        search->last_ignored = crontab;
+        report(search, line,
+               phrase_of("cron ignores this file, because %s",
+                         crontab->why_ignored)
+                   .text,
+               "correct that, or move the file away");
+    }
+    if (line->settings.has_lockrun_as_shell &&
+        search->last_unnamed != crontab &&
+        !read_lock(line->settings.options).key[0] &&
+        !crontab_is_at_reboot(line) &&
+        !job_name_read(line->command, name, NULL) && !name[0]) {
+        search->last_unnamed = crontab;
+        report(search, line,
+               "the line has no name, so an edit will make it another job",
+               "end each line with # job: NAME; lockctl cron convert proposes "
+               "names");
+    }
+}
+
+static void check_line(struct search *search, const struct crontab_line *line)
+{
     struct shell_scan scan = {.rest = line->command};
     bool is_piped_into;
-    bool calls = find_lockrun(&scan, &is_piped_into);
-    bool is_whole = line->has_lockrun_as_shell;
-    const struct lock whole = read_lock(line->options);
+    bool calls = line_call_find(&scan, &is_piped_into);
+    bool is_whole = line->settings.has_lockrun_as_shell;
+    const struct lock whole = read_lock(line->settings.options);
     const struct {
         bool applies;
         const char *found;
@@ -207,60 +158,100 @@ static void check_line(void *context, const struct crontab_line *line)
          "even if the job is skipped",
          "lock the whole line, with the full path of lockrun as SHELL or with "
          "lockrun -c 'LINE'"},
-        {is_whole && !line->options[0],
-         "SHELL is lockrun, but LOCKRUN_OPTIONS is not set, so the line does "
-         "not run",
-         "set it above the line, to --class=batch or --class=default"},
-        {is_whole && line->options[0] && !whole.class_name[0] && !whole.key[0],
+        {is_whole && line->settings.options[0] && !whole.class_name[0] &&
+             !whole.key[0],
          "LOCKRUN_OPTIONS names no class, so the line runs on each host",
          "each LOCKRUN_OPTIONS= replaces the last; add --class=batch or "
          "--class=default"},
-        {is_whole && (line->shell[0] != '/' || access(line->shell, X_OK)),
+        {is_whole && (line->settings.shell[0] != '/' ||
+                      access(line->settings.shell, X_OK)),
          "SHELL is not the full path of an installed lockrun, so the line does "
          "not run",
          "set it to what `command -v lockrun` prints"},
-        {is_whole && !line->real_shell[0] &&
-             strcmp(basename(line->replaced_shell), "sh") != 0,
+        {is_whole && !line->settings.real_shell[0] &&
+             strcmp(basename(line->settings.replaced_shell), "sh") != 0,
          "SHELL=lockrun has replaced another shell, so /bin/sh runs the line",
          "name that shell in LOCKRUN_SHELL"},
-        {is_whole && line->is_at_reboot,
+        {is_whole && crontab_is_at_reboot(line),
          "an @reboot line is below SHELL=lockrun, so it may be skipped or keep "
          "its lock",
          "move it above SHELL="},
         {is_whole && calls && !is_inner_lock(scan.rest),
          "the line calls lockrun below SHELL=lockrun, so it takes two locks",
          "move it above SHELL="},
-        {!is_whole && line->options[0] && !calls && !line->is_at_reboot,
+        {!is_whole && line->settings.options[0] && !calls &&
+             !crontab_is_at_reboot(line),
          "LOCKRUN_OPTIONS is set, but SHELL is not lockrun, so the line runs "
          "without a lock",
          "set SHELL to the full path of lockrun, and name any other shell in "
          "LOCKRUN_SHELL; or move the line above those variables"},
-        {calls && read_lock(scan.rest).has_retired_option,
-         "--cluster-cron and --hold-min no longer exist, so the line does not "
-         "run",
-         "use --once-per"},
+        {is_whole && exit_status_is_replaced(line->command),
+         EXIT_STATUS_REPLACED, "remove that ending, or put exit 1 into it"},
     };
 
     search->count += calls || is_whole;
     for (size_t i = 0; i < sizeof(mistakes) / sizeof(mistakes[0]); i++) {
         if (mistakes[i].applies)
-            search->report(search->context, line->where, mistakes[i].found,
-                           mistakes[i].remedy);
+            report(search, line, mistakes[i].found, mistakes[i].remedy);
     }
-    if (is_whole) {
-        check_options(search, line);
-        check_equal_lines(search, line);
+    if (calls || is_whole)
+        check_crontab(search, line);
+}
+
+/* Without an arbiter each user has another store, so equal keys do no harm. */
+static void check_users(const struct search *search,
+                        const struct host_jobs *all,
+                        const struct user_jobs *user)
+{
+    for (const struct user_jobs *other = all->users; other < user; other++) {
+        for (size_t i = 0; i < user->count; i++) {
+            const struct job_origin *origin =
+                user_jobs_origin(other, user->jobs[i].key);
+
+            if (origin)
+                report(search, user->origins[i].line,
+                       phrase_of("%s has the same key but another user, so one "
+                                 "may be skipped",
+                                 crontab_where(origin->line).text)
+                           .text,
+                       "give each its own name");
+        }
     }
 }
 
-unsigned cron_find_mistakes(cron_mistake_fn *report, void *context)
+static void check_sync(const struct search *search,
+                       const struct user_jobs *user)
 {
-    struct search search = {.report = report, .context = context};
-    char *where;
+    int64_t limit = user->sys->wall(user->sys).ns / 1000000000 - SYNC_LATE_S;
+    struct stat about;
 
-    crontabs_visit(check_line, &search);
-    for (size_t at = 0; (where = hf_table_next(&search.jobs, &at));)
-        free(where);
-    hf_table_clear(&search.jobs);
-    return search.count;
+    if (user->count && user->jobs[0].since_ms / 1000 < limit &&
+        (stat(phrase_of(HF_SCHEDULE_FOLDER "/%u", (unsigned)user->uid).text,
+              &about) ||
+         about.st_mtime < limit))
+        report(
+            search, user->origins[0].line,
+            "lockctl cron sync has not read this crontab for 15 minutes",
+            "check that cron is running, and that /etc/cron.d/holdfast exists");
+}
+
+enum hf_err cron_find_mistakes(const struct user_jobs *model, unsigned *count,
+                               struct hf_error *error)
+{
+    bool has_arbiter = model->transport &&
+                       hf_supports(model->transport, HF_FEATURE_MANY_HOSTS);
+    const struct crontab_line *line = NULL;
+    struct search search = {.model = model};
+    struct host_jobs all;
+    enum hf_err err = host_jobs_read(&all, model, error);
+
+    while ((line = cron_host_next(&all.host, line)))
+        check_line(&search, line);
+    for (size_t i = 0; has_arbiter && i < all.count; i++) {
+        check_users(&search, &all, &all.users[i]);
+        check_sync(&search, &all.users[i]);
+    }
+    host_jobs_clear(&all);
+    *count = search.count;
+    return err;
 }

@@ -3,15 +3,15 @@
 #ifndef LOCKCTL_CRON_MISTAKES_H
 #define LOCKCTL_CRON_MISTAKES_H
 
-#include "cmd/lockctl/cron/crontab.h"
+#include "cmd/lockctl/cron/user_jobs.h"
 
-/* `where` is FILE:NUMBER. The strings are valid only during the call. */
-typedef void cron_mistake_fn(void *context, const char *where,
-                             const char *found, const char *remedy);
-
-/* Calls `report` for each mistake. Returns the number of lines that use
- * lockrun. */
-unsigned cron_find_mistakes(cron_mistake_fn *report, void *context);
+/*
+ * Calls model->report for each mistake, and for each line that is not watched.
+ * Sets *count to the number of lines that use lockrun. Errors: those of
+ * host_jobs_read.
+ */
+enum hf_err cron_find_mistakes(const struct user_jobs *model, unsigned *count,
+                               struct hf_error *error);
 
 /* Returns whether the line plainly takes a lock that all hosts of an arbiter
  * share: it has the class batch or names its key, and names no store. */

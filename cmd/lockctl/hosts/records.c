@@ -4,12 +4,15 @@
  * create`, `ls` and `revoke`, and `lockctl host ls`.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/utc.h"
+#include "base/words.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/jobs/reader.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/main.h"
 
@@ -151,8 +154,39 @@ int lockctl_join_token_ls(struct lockctl *ctl)
     return 0;
 }
 
+/* Returns the machine that has last sent its jobs under the host's name, or
+ * NULL. */
+static const struct hf_cron_host *
+find_sync(const struct hf_cron_hosts_out *synced, const struct hf_host *host)
+{
+    const struct hf_cron_host *last = NULL;
+
+    for (size_t i = 0; i < synced->count; i++) {
+        const struct hf_cron_host *one = &synced->items[i];
+
+        if (hf_begins_with(one->identity, "cert:") &&
+            strcmp(one->identity + strlen("cert:"), host->name) == 0 &&
+            (!last || one->seen_ms > last->seen_ms))
+            last = one;
+    }
+    return last;
+}
+
+static struct phrase print_sync(struct lockctl *ctl,
+                                const struct hf_cron_host *sync)
+{
+    if (!sync)
+        return (struct phrase){""};
+    return phrase_of(
+        "%s ago%s",
+        hf_age_print(ctl->sys.wall(&ctl->sys).ns / 1000000 - sync->seen_ms)
+            .text,
+        sync->is_silent ? " (silent)" : "");
+}
+
 static void print_hosts_json(struct lockctl *ctl,
-                             const struct hf_enrollment_out *out)
+                             const struct hf_enrollment_out *out,
+                             const struct hf_cron_hosts_out *synced)
 {
     struct hf_json json;
 
@@ -160,6 +194,7 @@ static void print_hosts_json(struct lockctl *ctl,
     hf_json_array(&json, "hosts");
     for (size_t i = 0; i < out->host_count; i++) {
         const struct hf_host *host = &out->hosts[i];
+        const struct hf_cron_host *sync = find_sync(synced, host);
 
         hf_json_object(&json, NULL);
         hf_json_text(&json, "name", host->name);
@@ -167,42 +202,60 @@ static void print_hosts_json(struct lockctl *ctl,
         hf_json_i64(&json, "issued_ms", host->issued_ms);
         hf_json_i64(&json, "expires_ms", host->expires_ms);
         hf_json_text(&json, "join_token", host->token);
+        if (sync) {
+            hf_json_i64(&json, "seen_ms", sync->seen_ms);
+            hf_json_bool(&json, "silent", sync->is_silent);
+        }
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
     hf_json_end_line(&json);
 }
 
-int lockctl_host_ls(struct lockctl *ctl)
+static void print_hosts_table(struct lockctl *ctl,
+                              const struct hf_enrollment_out *out,
+                              const struct hf_cron_hosts_out *synced)
 {
     static const struct table_column columns[] = {
         {.title = "HOST", .folds = true},
         {.title = "STATE"},
+        {.title = "LAST-SEEN"},
         {.title = "VALID-FROM", .drop = 1},
         {.title = "EXPIRES"},
         {.title = "JOIN-TOKEN"},
         {.title = NULL},
     };
-    const struct hf_enrollment_out *out = &ctl->request.out.enrollment;
-    struct hf_error error;
     struct table table;
 
-    if (read_all_pages(ctl, HF_REQUEST_HOST_LIST, &error))
-        return lockctl_fail(&error);
-    if (ctl->options.is_json) {
-        print_hosts_json(ctl, out);
-        return 0;
-    }
     table_init(&table, columns);
     for (size_t i = 0; i < out->host_count; i++) {
         const struct hf_host *host = &out->hosts[i];
 
         table_add(&table, host->name);
         table_add(&table, hf_enrollment_state_names[host->state]);
+        table_add(&table, print_sync(ctl, find_sync(synced, host)).text);
         table_add(&table, hf_utc_print_ms(host->issued_ms, 0).text);
         table_add(&table, hf_utc_print_ms(host->expires_ms, 0).text);
         table_add(&table, host->token[0] ? host->token : "-");
     }
     table_finish(&table, terminal_width(), &ctl->out);
+}
+
+int lockctl_host_ls(struct lockctl *ctl)
+{
+    const struct hf_enrollment_out *out = &ctl->request.out.enrollment;
+    struct hf_cron_hosts_out synced;
+    struct hf_error error;
+
+    if (read_all_pages(ctl, HF_REQUEST_HOST_LIST, &error))
+        return lockctl_fail(&error);
+    if (jobs_read_hosts(ctl, false, &synced, &error))
+        lockctl_note("it is not known when the hosts were last seen: %s",
+                     error.text);
+    if (ctl->options.is_json)
+        print_hosts_json(ctl, out, &synced);
+    else
+        print_hosts_table(ctl, out, &synced);
+    free(synced.items);
     return 0;
 }

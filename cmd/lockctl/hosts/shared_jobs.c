@@ -13,14 +13,22 @@
 #include "cmd/lockctl/cron/mistakes.h"
 #include "cmd/lockctl/report/history_reader.h"
 
-static void add_line(void *to, const struct crontab_line *line)
+static void add_lines(struct hf_buf *to)
 {
+    const struct crontab_line *line = NULL;
     char programs[HF_PROGRAM_SIZE];
+    struct hf_error ignored;
+    struct cron_host host;
 
-    if (!cron_line_is_for_fleet(line))
-        return;
-    shell_line_programs(line->command, programs, sizeof(programs));
-    hf_escape_line(to, "the line %s (%s)", line->where, programs);
+    (void)cron_host_read(&host, &ignored);
+    while ((line = cron_host_next(&host, line))) {
+        if (!cron_line_is_for_fleet(line))
+            continue;
+        shell_line_programs(line->command, programs, sizeof(programs));
+        hf_escape_line(to, "the line %s (%s)", crontab_where(line).text,
+                       programs);
+    }
+    cron_host_clear(&host);
 }
 
 /* A key stays with its host if it was derived from the command line, in a class
@@ -43,7 +51,7 @@ void shared_jobs_find(struct lockctl *ctl, struct hf_buf *to)
     struct hf_error ignored;
     enum hf_err err;
 
-    crontabs_visit(add_line, to);
+    add_lines(to);
     if (hf_store_is_remote(&ctl->sys, ctl->options.store))
         return;
     /* A new host has no local store, and that is not worth a note. */

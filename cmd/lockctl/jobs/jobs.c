@@ -4,19 +4,20 @@
  * forget` retires a job. The service decides the state of a job
  * (core/job/job_status.h). The history only adds the counts of past runs.
  */
-#include "cmd/lockctl/report/jobs.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "base/escape.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cli/user.h"
 #include "cmd/lockctl/call.h"
-#include "cmd/lockctl/cron/line_index.h"
+#include "cmd/lockctl/jobs/name.h"
+#include "cmd/lockctl/jobs/reader.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
@@ -28,19 +29,22 @@
 static const struct table_column columns[] = {
     {.title = "KEY", .folds = true},
     {.title = "STATE"},
-    {.title = "OUTCOME"},
+    {.title = "OUTCOME", .drop = 5},
     {.title = "AGO", .is_right = true},
     {.title = "RAN", .is_right = true, .drop = 4},
-    {.title = "RUNS", .is_right = true, .drop = 6},
-    {.title = "FAILED", .is_right = true, .drop = 3},
-    {.title = "REFUSED", .is_right = true, .drop = 3},
-    {.title = "GAVE-UP", .is_right = true, .drop = 5},
-    {.title = "STARTED", .drop = 7},
-    {.title = "HOST"},
-    {.title = "USER", .drop = 2},
+    {.title = "RUNS", .is_right = true},
+    {.title = "FAILED", .is_right = true},
+    {.title = "REFUSED", .is_right = true, .drop = 1},
+    {.title = "GAVE-UP", .is_right = true, .drop = 1},
+    {.title = "HOST", .drop = 2},
+    {.title = "NEXT"},
+    {.title = "SCHEDULE", .drop = 3},
+    {.title = "USER", .drop = 6},
     {.title = "PROGRAMS", .drop = 1},
-    {.title = "CRONTAB", .drop = 2},
+    {.title = "CRONTAB", .drop = 7},
     {.title = NULL}};
+
+enum { SCHEDULE_SHOWN = 24 };
 
 /* All that one command has read. */
 struct listing {
@@ -48,7 +52,10 @@ struct listing {
     /* The jobs, and their past runs, sorted by job. */
     struct history history;
     struct history refused;
-    struct line_index crontabs;
+    const char *operand;
+    struct host_jobs crontabs;
+    struct hf_cron_hosts_out
+        hosts; /* those that are silent or have a problem */
     /* The first page from our own store, without its items. */
     struct hf_jobs_out summary;
     /* How far the service's clock is from ours, at least. */
@@ -64,58 +71,31 @@ static int64_t now_ms(struct lockctl *ctl)
 
 /* A check that runs under lockrun fails whenever it reports something. If it
  * then reported that failure too, it would never succeed again. */
-static bool is_own_check(const struct lockctl *ctl, const char *key)
+static void drop_own_check(struct history_jobs *jobs)
 {
     const char *own = getenv("LOCK_KEY");
 
-    return ctl->options.is_check && own && strcmp(own, key) == 0;
+    for (size_t i = 0; own && i < jobs->count; i++) {
+        if (!jobs->list[i].owner &&
+            strcmp(jobs->list[i].info.last.key, own) == 0)
+            jobs->list[i] = jobs->list[--jobs->count];
+    }
 }
 
-enum hf_err jobs_read_pages(struct lockctl *ctl, struct history *history,
-                            struct hf_jobs_out *summary, struct hf_error *error)
+/* The table has the counts of past runs only with --since. */
+static bool wants_counts(const struct lockctl *ctl)
 {
-    struct hf_request list = {.kind = HF_REQUEST_JOB_LIST,
-                              .whole = history->is_whole};
-    const struct hf_jobs_out *page = &list.out.jobs;
-    enum hf_err err;
-    bool more;
-
-    snprintf(list.key, sizeof(list.key), "%s", history->key);
-    if (ctl->options.is_check)
-        memcpy(list.in.jobs.states, HF_JOB_PROBLEMS, sizeof(HF_JOB_PROBLEMS));
-    do {
-        err = lockctl_call(ctl, &list, error);
-        if (!list.in.jobs.after[0])
-            *summary = *page;
-        for (size_t i = 0; !err && i < page->count; i++) {
-            if (history->is_whole ||
-                !is_own_check(ctl, page->items[i].last.key))
-                history_add_job(history, &page->items[i], 0);
-            memcpy(list.in.jobs.after, page->items[i].last.key, HF_KEY_SIZE);
-        }
-        more = !err && page->more && page->count && !history->failed;
-        hf_request_clear(&list);
-    } while (more);
-    summary->items = NULL;
-    return err;
-}
-
-static enum hf_err read_other_store(struct lockctl *ctl,
-                                    struct history *history,
-                                    struct hf_error *error)
-{
-    struct hf_jobs_out summary;
-    enum hf_err err = jobs_read_pages(ctl, history, &summary, error);
-
-    return err ? err : history_read_past(ctl, history, error);
+    return !ctl->options.is_check &&
+           (ctl->options.since || ctl->options.is_json);
 }
 
 static enum hf_err read_jobs(struct lockctl *ctl, struct listing *listing,
+                             const struct job_query *query,
                              struct hf_error *error)
 {
     int64_t asked_ms = now_ms(ctl);
     enum hf_err err =
-        jobs_read_pages(ctl, &listing->history, &listing->summary, error);
+        jobs_read(ctl, query, &listing->history, &listing->summary, error);
 
     listing->skew_ms = MAX(asked_ms - listing->summary.now_ms,
                            listing->summary.now_ms - now_ms(ctl));
@@ -141,17 +121,22 @@ static bool is_shell_line(const char *key)
     return strstr(key, "/bin/sh/line-");
 }
 
-/* Reading the crontabs may start crontab(1), so do it only if it can help. */
-static void read_crontabs(struct listing *listing)
+/* Returns where this host has the line of the job, or "". */
+static struct phrase find_line(const struct listing *listing,
+                               const struct history_job *job)
 {
-    const struct history_jobs *jobs = &listing->history.jobs;
+    const struct host_jobs *all = &listing->crontabs;
 
-    for (size_t i = 0; i < jobs->count; i++) {
-        if (is_shell_line(jobs->list[i].info.last.key)) {
-            line_index_read(&listing->crontabs);
-            return;
-        }
+    for (const struct user_jobs *user = all->users;
+         user < all->users + all->count; user++) {
+        const struct job_origin *origin =
+            user_jobs_origin(user, job->info.last.key);
+
+        if (origin && (hf_supports(user->transport, HF_FEATURE_MANY_HOSTS) ||
+                       user->uid == (job->owner ? job->owner : geteuid())))
+            return crontab_where(origin->line);
     }
+    return (struct phrase){""};
 }
 
 /* Gets the output of the job's failed run, or "". */
@@ -255,11 +240,25 @@ static void add_count(struct table *table, uint64_t count)
     table_addf(table, "%.0llu", (unsigned long long)count);
 }
 
+/* Returns a time to come as people say it, in local time, or "" for 0. */
+static struct phrase print_next(int64_t at_ms, int64_t now_ms)
+{
+    time_t seconds = (time_t)(at_ms / 1000);
+    struct phrase phrase = {""};
+    struct tm date;
+
+    if (at_ms && localtime_r(&seconds, &date))
+        (void)strftime(phrase.text, sizeof(phrase.text),
+                       at_ms - now_ms < 6 * HF_PERIOD_DAY ? "%a %H:%M"
+                                                          : "%Y-%m-%d",
+                       &date);
+    return phrase;
+}
+
 static void add_row(struct lockctl *ctl, const struct listing *listing,
                     const struct history_job *job, struct table *table)
 {
     const char *key = job->info.last.key;
-    const char *line = line_index_find(&listing->crontabs, &job->info);
     bool shows_current =
         job->info.running.run.started_ms && !job->info.failures;
     struct history_run run = shows_current ? current_run(job) : last_run(job);
@@ -278,16 +277,18 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
     add_count(table, sum.failures);
     add_count(table, refused_find(&listing->refused, key, job->owner)->refused);
     add_count(table, sum.gave_up);
-    table_add(table, time_print(who->since_wall_ms).text);
     table_add(table, hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS)
                          ? hf_holder_where(who)
                          : "");
+    table_add(table, print_next(job->info.next_ms, now_ms(ctl)).text);
+    table_addf(table, "%.*s%s", SCHEDULE_SHOWN, job->info.schedule,
+               strlen(job->info.schedule) > SCHEDULE_SHOWN ? "..." : "");
     table_add(table, who->since_wall_ms || job->owner
                          ? hf_user_name_on(who->uid, who->host).text
                          : "");
     /* The key of a shell line names only the shell. */
     table_add(table, is_shell_line(key) ? who->program : "");
-    table_add(table, line ? line : "");
+    table_add(table, find_line(listing, job).text);
 }
 
 static void print_table(struct lockctl *ctl, const struct listing *listing)
@@ -311,7 +312,7 @@ static struct phrase describe_run(const char *label, struct history_run run)
 static void print_problem(struct lockctl *ctl, const struct listing *listing,
                           const struct history_job *job)
 {
-    const char *line = line_index_find(&listing->crontabs, &job->info);
+    struct phrase line = find_line(listing, job);
     char output[HF_OUTPUT_SIZE];
     struct phrase owner = {""};
 
@@ -323,7 +324,8 @@ static void print_problem(struct lockctl *ctl, const struct listing *listing,
         describe_run(job->info.failures ? ":" : "; last run:", last_run(job))
             .text,
         describe_run("; running:", current_run(job)).text,
-        line ? phrase_of("; its line here is %s", line).text : "", owner.text);
+        line.text[0] ? phrase_of("; its line here is %s", line.text).text : "",
+        owner.text);
     read_output(ctl, &job->info, output);
     for (char *rest = output; rest && *rest;)
         (void)hf_buf_printf(&ctl->out, "  | %s\n", strsep(&rest, "\n"));
@@ -345,7 +347,7 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
                          const struct history_job *job, struct hf_json *json)
 {
     const struct hf_job_info *info = &job->info;
-    const char *line = line_index_find(&listing->crontabs, info);
+    struct phrase line = find_line(listing, job);
     struct history_run last = last_run(job);
     char output[HF_OUTPUT_SIZE];
 
@@ -356,8 +358,12 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
     hf_json_bool(json, "overdue", info->due.is_overdue);
     hf_json_text(json, "why", info->why);
     hf_json_u64(json, "failures_in_a_row", info->failures);
-    if (line)
-        hf_json_text(json, "crontab", line);
+    if (line.text[0])
+        hf_json_text(json, "crontab", line.text);
+    if (info->schedule[0]) {
+        hf_json_text(json, "schedule", info->schedule);
+        history_time_json(json, "next_run", info->next_ms);
+    }
     if (info->due.every_ms) {
         hf_json_i64(json, "expect_every_ms", info->due.every_ms);
         history_time_json(json, "last_success", info->due.ok_ms);
@@ -372,6 +378,49 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
     if (output[0])
         hf_json_text(json, "output", output);
     hf_json_object_end(json);
+}
+
+static void add_hosts_json(const struct hf_cron_hosts_out *hosts,
+                           struct hf_json *json)
+{
+    hf_json_array(json, "hosts");
+    for (size_t i = 0; i < hosts->count; i++) {
+        const struct hf_cron_host *host = &hosts->items[i];
+
+        hf_json_object(json, NULL);
+        hf_json_text(json, "host", jobs_host_name(host));
+        history_time_json(json, "last_seen", host->seen_ms);
+        hf_json_bool(json, "silent", host->is_silent);
+        hf_json_text(json, "problem", host->problem);
+        hf_json_object_end(json);
+    }
+    hf_json_array_end(json);
+}
+
+/* Returns how many hosts have a problem. Silence is none, because hosts come
+ * and go. */
+static size_t print_hosts(struct lockctl *ctl,
+                          const struct hf_cron_hosts_out *hosts)
+{
+    size_t problems = 0;
+
+    for (size_t i = 0; i < hosts->count; i++) {
+        const struct hf_cron_host *host = &hosts->items[i];
+
+        problems += !host->is_silent;
+        if (ctl->options.is_json)
+            continue;
+        if (!host->is_silent)
+            hf_escape_line(&ctl->out, "%s: %s (see lockctl doctor there)",
+                           jobs_host_name(host), host->problem);
+        else if (!ctl->options.is_check)
+            hf_escape_line(&ctl->out,
+                           "%s: silent, last seen %s ago; is the host up, and "
+                           "its cron running?",
+                           jobs_host_name(host),
+                           age_print(now_ms(ctl) - host->seen_ms).text);
+    }
+    return problems;
 }
 
 static bool is_incomplete(const struct listing *listing)
@@ -391,20 +440,26 @@ static void print_json(struct lockctl *ctl, const struct listing *listing)
     for (size_t i = 0; i < jobs->count; i++)
         add_job_json(ctl, listing, &jobs->list[i], &json);
     hf_json_array_end(&json);
+    if (listing->hosts.count)
+        add_hosts_json(&listing->hosts, &json);
     hf_json_bool(&json, "more", is_incomplete(listing));
     (void)hf_json_end_line(&json);
 }
 
 static int fail_no_job(struct lockctl *ctl, const struct listing *listing)
 {
-    const char *advice = "is that the right store?";
+    const char *what = listing->key[0] && !job_is_name(listing->operand)
+                           ? listing->key
+                           : listing->operand;
+    struct phrase advice = {"is that the right store?"};
 
     if (listing->summary.is_sealed)
-        advice = "the store is sealed; " HF_EMPTY_CLUSTER_ADVICE "NAME";
-    else if (listing->key[0])
-        advice = "lockctl jobs lists them";
-    lockctl_note("no job is known%s%s in %s; %s", listing->key[0] ? " as " : "",
-                 listing->key, ctl->transport->name, advice);
+        advice =
+            phrase_of("the store is sealed; " HF_EMPTY_CLUSTER_ADVICE "NAME");
+    else if (*what)
+        advice = jobs_near(ctl, what);
+    lockctl_note("no job is known%s%s in %s; %s", *what ? " as " : "", what,
+                 ctl->transport->name, advice.text);
     return 1;
 }
 
@@ -438,8 +493,11 @@ static bool knows_a_job(const struct listing *listing)
 {
     const uint64_t *totals = listing->summary.totals;
 
+    if (job_is_name(listing->operand))
+        return listing->history.jobs.count;
     return listing->history.jobs.count || totals[HF_JOB_RUNNING] ||
-           totals[HF_JOB_OK] || (totals[HF_JOB_RETIRED] && !listing->key[0]);
+           totals[HF_JOB_PAUSED] || totals[HF_JOB_NEW] || totals[HF_JOB_OK] ||
+           (totals[HF_JOB_RETIRED] && !listing->key[0]);
 }
 
 static int problems_first(const void *left, const void *right)
@@ -473,7 +531,6 @@ static int print_jobs(struct lockctl *ctl, struct listing *listing)
     bool is_known = knows_a_job(listing);
     size_t problems = sort_jobs(jobs);
 
-    /* The stores of other users are not filtered when they are read. */
     if (is_check)
         jobs->count = problems;
     if (ctl->options.is_json)
@@ -482,32 +539,81 @@ static int print_jobs(struct lockctl *ctl, struct listing *listing)
         print_table(ctl, listing);
     for (size_t i = 0; !ctl->options.is_json && i < problems; i++)
         print_problem(ctl, listing, &jobs->list[i]);
-    if (!is_known && (is_check || listing->history.is_whole))
+    problems += print_hosts(ctl, &listing->hosts);
+    if (!is_known && (is_check || listing->history.is_whole ||
+                      job_is_name(listing->operand)))
         return fail_no_job(ctl, listing);
     return (note_doubts(listing) || problems) && is_check;
 }
 
+/* A name may mean several jobs, such as one on each host. All of them are
+ * listed. */
+static enum hf_err read_named_jobs(struct lockctl *ctl, struct listing *listing,
+                                   struct hf_error *error)
+{
+    const struct job_query query = {.search = listing->operand,
+                                    .wants_past = wants_counts(ctl)};
+    struct history *history = &listing->history;
+
+    listing->key[0] = '\0';
+    history->is_whole = false;
+    if (read_jobs(ctl, listing, &query, error))
+        return error->code;
+    jobs_keep_named(&history->jobs, listing->operand);
+    /* That makes it cheaper to read the past. */
+    history->is_whole = history->jobs.count == 1;
+    if (history->is_whole)
+        memcpy(listing->key, history->jobs.list->info.last.key, HF_KEY_SIZE);
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_wanted_jobs(struct lockctl *ctl,
+                                    struct listing *listing,
+                                    struct hf_error *error)
+{
+    /* The stores of other users send no totals, so only their jobs show that
+     * there are any. */
+    bool wants_all = !ctl->options.is_check || others_are_included(ctl);
+    const struct job_query query = {.states =
+                                        wants_all ? NULL : HF_JOB_PROBLEMS,
+                                    .wants_past = wants_counts(ctl)};
+
+    if (job_is_name(listing->operand))
+        return read_named_jobs(ctl, listing, error);
+    if (read_jobs(ctl, listing, &query, error))
+        return error->code;
+    if (ctl->options.is_check && !listing->history.is_whole)
+        drop_own_check(&listing->history.jobs);
+    return listing->operand[0]
+               ? HF_ERR_OK
+               : jobs_read_hosts(ctl, true, &listing->hosts, error);
+}
+
 static int list_jobs(struct lockctl *ctl, struct listing *listing)
 {
-    const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    struct user_jobs model;
     struct hf_error error;
 
-    if (operand_keys(ctl, what, listing->key, &listing->history.is_whole,
-                     &error) ||
-        lockctl_open(ctl, true, &error) || read_jobs(ctl, listing, &error))
+    if (operand_keys(ctl, listing->operand, listing->key,
+                     &listing->history.is_whole, &error) ||
+        lockctl_open(ctl, true, &error) ||
+        read_wanted_jobs(ctl, listing, &error))
         return lockctl_fail(&error);
-    others_read(ctl, read_other_store, &listing->history);
-    if (!ctl->options.is_check)
+    if (wants_counts(ctl))
         read_past(ctl, listing);
     if (listing->history.failed)
         return lockctl_failf(HF_ERR_NOMEM, "out of memory for the list");
-    read_crontabs(listing);
+    /* The lines only add to the answer, so a failure here does not matter. */
+    model = user_jobs_model(ctl);
+    if (listing->history.jobs.count)
+        (void)host_jobs_read(&listing->crontabs, &model, &error);
     return print_jobs(ctl, listing);
 }
 
 int lockctl_jobs(struct lockctl *ctl)
 {
     struct listing listing = {
+        .operand = ctl->opts.operand_count ? ctl->opts.operands[0] : "",
         .history = {.key = listing.key,
                     .with_slots = true,
                     .wants_sums = true,
@@ -516,7 +622,8 @@ int lockctl_jobs(struct lockctl *ctl)
 
     history_clear(&listing.history);
     history_clear(&listing.refused);
-    line_index_clear(&listing.crontabs);
+    host_jobs_clear(&listing.crontabs);
+    free(listing.hosts.items);
     return status;
 }
 
@@ -539,9 +646,11 @@ static int forget_job(struct lockctl *ctl, const struct hf_job_info *job)
     if (err)
         return lockctl_fail(&error);
     if (!ctl->options.is_json) {
-        (void)hf_buf_printf(
-            &ctl->out, "%s %s%s\n", is_dry_run ? "would forget" : "forgot",
-            request.key, was_expected ? "" : ", which had no --expect-every");
+        (void)hf_buf_printf(&ctl->out, "%s %s%s\n",
+                            is_dry_run ? "would forget" : "forgot", request.key,
+                            job->schedule[0]
+                                ? "; it comes back unless its line is removed"
+                                : "");
         return 0;
     }
     lockctl_begin_json(ctl, &json);
@@ -555,17 +664,21 @@ static int forget_job(struct lockctl *ctl, const struct hf_job_info *job)
 /* Retires exactly the jobs of our own store that `lockctl jobs KEY` lists. */
 int lockctl_forget(struct lockctl *ctl)
 {
-    struct listing listing = {
-        .history = {.key = listing.key, .is_whole = true}};
+    struct listing listing = {.operand = ctl->opts.operands[0],
+                              .history.key = listing.key};
+    const struct job_query query = {.skips_other_users = true};
     const struct history_jobs *jobs = &listing.history.jobs;
     struct hf_error error;
     int status = 0;
 
-    if (operand_key(ctl, ctl->opts.operands[0], listing.key, &error) ||
-        lockctl_open(ctl, false, &error) || read_jobs(ctl, &listing, &error))
+    /* An unset shell variable must not retire everything. */
+    if (!listing.operand[0])
+        status = lockctl_failf(HF_ERR_USAGE, "the name of the job is empty");
+    else if (job_operand(ctl, listing.operand, listing.key,
+                         &listing.history.is_whole, &error) ||
+             lockctl_open(ctl, false, &error) ||
+             read_jobs(ctl, &listing, &query, &error))
         status = lockctl_fail(&error);
-    else if (listing.history.failed)
-        status = lockctl_failf(HF_ERR_NOMEM, "out of memory for the list");
     else if (!jobs->count)
         status = fail_no_job(ctl, &listing);
     for (size_t i = 0; !status && i < jobs->count; i++)

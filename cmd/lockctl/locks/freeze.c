@@ -15,9 +15,9 @@
 #include "cli/time_range.h"
 #include "cli/user.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/jobs/name.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 
 /* ---- input --------------------------------------------------------------- */
@@ -33,13 +33,29 @@ static enum hf_err read_prefix(struct lockctl *ctl, char prefix[HF_KEY_SIZE],
     if (ctl->options.is_all == (*operand != '\0'))
         return hf_error_set(error, HF_ERR_USAGE,
                             "give either a PREFIX or --all-keys");
-    if (*operand && !strchr(operand, '/'))
+    return job_operand(ctl, operand, prefix, &is_whole, error);
+}
+
+/* A misspelled name must not seem to pause a job. A key or a prefix may be that
+ * of a program's locks, or of a job to come. */
+static enum hf_err check_for_jobs(struct lockctl *ctl,
+                                  const struct hf_request *request,
+                                  struct hf_error *error)
+{
+    const char *operand = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+
+    if (request->kind == HF_REQUEST_THAW || !*operand ||
+        jobs_exist_below(ctl, request->key))
+        return HF_ERR_OK;
+    if (job_is_name(operand))
         return hf_error_set(
             error, HF_ERR_USAGE,
-            "write %.128s/ for the keys below it, or " HF_KEY_DEFAULT_HOME
-            "/%.128s for the lock of that name",
-            operand, operand);
-    return operand_keys(ctl, operand, prefix, &is_whole, error);
+            "no job is known as %s (a prefix ends with a slash); %s", operand,
+            jobs_near(ctl, operand).text);
+    if (!ctl->options.is_json)
+        lockctl_note("no job is known as or below %s; %s", request->key,
+                     jobs_near(ctl, operand).text);
+    return HF_ERR_OK;
 }
 
 /* ---- output -------------------------------------------------------------- */
@@ -169,7 +185,9 @@ static int freeze_or_thaw(struct lockctl *ctl, struct hf_request *request)
 
     request->in.freeze.dry_run = is_dry;
     if (read_prefix(ctl, request->key, &error) ||
-        lockctl_open(ctl, is_dry, &error) || lockctl_call(ctl, request, &error))
+        lockctl_open(ctl, is_dry, &error) ||
+        check_for_jobs(ctl, request, &error) ||
+        lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);
     if (!request->out.freezes.count) {
         lockctl_note("there is no freeze of %s; see lockctl ls --frozen",

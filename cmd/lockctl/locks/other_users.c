@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -43,6 +44,9 @@ struct head {
     char error[HF_ERROR_TEXT_MAX]; /* "" if the store was read */
 };
 
+_Static_assert(sizeof(struct hf_job_info) <= PIPE_BUF,
+               "its write must be atomic");
+
 /* ---- in the child ------------------------------------------------------- */
 
 /* Switches to the user `uid`, and gives up root's terminal, descriptors, groups
@@ -71,6 +75,7 @@ static _Noreturn void send_store(const struct lockctl *root, uid_t uid,
                                  const struct history *wanted)
 {
     struct history history = {.key = wanted->key,
+                              .context = wanted->context,
                               .is_whole = wanted->is_whole,
                               .with_slots = wanted->with_slots};
     struct lockctl ctl = {
@@ -207,6 +212,7 @@ static bool copy_job(const struct hf_job_info *from, uid_t uid,
         .running.pid = from->running.pid,
         .running.uid = uid,
         .due.every_ms = sanitize_ms(from->due.every_ms),
+        .next_ms = sanitize_ms(from->next_ms),
         .due.ok_ms = sanitize_ms(from->due.ok_ms),
         .due.is_overdue = sanitize_bool(&from->due.is_overdue),
     };
@@ -214,6 +220,7 @@ static bool copy_job(const struct hf_job_info *from, uid_t uid,
     COPY_TEXT(running.program);
     COPY_TEXT(cause.text);
     COPY_TEXT(why);
+    COPY_TEXT(schedule);
     return is_named((unsigned)to->state, hf_job_state_names) &&
            copy_info(&from->last, uid, &to->last);
 }
@@ -321,6 +328,18 @@ bool others_are_included(const struct lockctl *ctl)
     hf_store_of_user(0, path);
     return geteuid() == 0 && !hf_store_name(ctl->options.store).text &&
            strcmp(ctl->transport->name, path) == 0;
+}
+
+void others_read_if_new(struct lockctl *ctl, uid_t uid, others_read_fn *reader,
+                        struct history *history)
+{
+    char path[HF_USER_STORE_SIZE];
+    char *folder = path + sizeof(HF_USER_STORES);
+
+    hf_store_of_user(uid, path);
+    folder[strcspn(folder, "/")] = '\0';
+    if (others_are_included(ctl) && !owner_of(folder))
+        read_store_of_user(ctl, uid, reader, history);
 }
 
 void others_read(struct lockctl *ctl, others_read_fn *reader,

@@ -28,4 +28,9 @@ bool others_are_included(const struct lockctl *ctl);
 void others_read(struct lockctl *ctl, others_read_fn *reader,
                  struct history *history);
 
+/* Like others_read, for a user whom that function leaves out because none of
+ * the user's jobs has run yet. */
+void others_read_if_new(struct lockctl *ctl, uid_t uid, others_read_fn *reader,
+                        struct history *history);
+
 #endif

@@ -21,6 +21,7 @@
 #include "cli/user.h"
 #include "client/session/deadline.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/jobs/name.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/hold.h"
@@ -607,12 +608,15 @@ int lockctl_show(struct lockctl *ctl)
     struct shown shown = {.ctl = ctl,
                           .show = {.kind = HF_REQUEST_SHOW},
                           .epoch = {.kind = HF_REQUEST_EPOCH_SHOW}};
+    const char *what = ctl->opts.operands[0];
     struct hf_error error;
+    bool is_whole;
 
-    if (operand_key(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
+    if ((job_is_name(what)
+             ? job_operand(ctl, what, shown.show.key, &is_whole, &error)
+             : operand_key(ctl, what, shown.show.key, &error)) ||
         lockctl_open(ctl, true, &error) ||
-        list_find_command_line(ctl, ctl->opts.operands[0], shown.show.key,
-                               &error) ||
+        list_find_command_line(ctl, what, shown.show.key, &error) ||
         fetch_epoch(&shown, &error) || lockctl_call(ctl, &shown.show, &error) ||
         (others_are_included(ctl) &&
          list_read_all(ctl, shown.show.key, &shown.all, &error)) ||

@@ -10,10 +10,10 @@
 #include "cli/terminal.h"
 #include "cli/user.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/jobs/name.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 #include "cmd/lockctl/report/refused.h"
 
@@ -26,11 +26,9 @@ static const struct table_column columns[] = {
     {.title = "WAITED", .is_right = true, .drop = 2},
     {.title = "OUTCOME"},
     {.title = "MODE", .drop = 7},
-    {.title = "HOST", .drop = 3},
-    {.title = "PID", .is_right = true, .drop = 6},
-    {.title = "USER", .drop = 1},
+    {.title = "HOST", .drop = 1},
+    {.title = "USER", .drop = 3},
     {.title = "PROGRAM", .drop = 4},
-    {.title = "TOKEN", .is_right = true, .drop = 8},
     {.title = "NOTE", .drop = 5},
     {.title = "FORCED BY"},
     {.title = NULL}};
@@ -52,9 +50,9 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         table_add(&table, history_run_time(run).text);
         table_add(&table, history_waited(run).text);
         table_add(&table, history_outcome(run).text);
-        table_add(&table, hf_mode_names[who->mode]);
+        table_add(&table,
+                  who->mode == HF_SHARED ? hf_mode_names[who->mode] : "");
         table_add(&table, hf_holder_where(who));
-        table_addf(&table, "%" PRIu32, who->pid);
         /* Look up the user's name only when the uid or the host changes,
          * because each lookup may ask a directory service. */
         if (i == 0 || who->uid != run[-1].info.who.uid ||
@@ -62,8 +60,6 @@ static void print_text(struct lockctl *ctl, const struct history *history)
             user = hf_user_name_on(who->uid, who->host);
         table_add(&table, user.text);
         table_add(&table, who->program);
-        /* The precision ".0" leaves the cell empty if the token is 0. */
-        table_addf(&table, "%.0" PRIu64, run->info.token);
         table_add(&table, who->note);
         table_add(&table, hold_force_text(&run->force).text);
     }
@@ -162,7 +158,7 @@ int lockctl_history(struct lockctl *ctl)
 
     if (ctl->options.since)
         history.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 - ctl->since_ms;
-    if (operand_keys(ctl, what, key, &history.is_whole, &error) ||
+    if (job_operand(ctl, what, key, &history.is_whole, &error) ||
         lockctl_open(ctl, true, &error) ||
         history_read_all(ctl, &history, &error)) {
         history_clear(&history);
@@ -182,6 +178,9 @@ int lockctl_history(struct lockctl *ctl)
         history.first_ms && !ctl->options.is_failed)
         lockctl_note("nothing found since %s, when the history of %s starts",
                      time_print(history.first_ms).text, ctl->transport->name);
+    if (!history.runs.count && job_is_name(what) && !jobs_exist_below(ctl, key))
+        lockctl_note("no job is known as %s; %s", what,
+                     jobs_near(ctl, what).text);
     history_clear(&refused);
     history_note_gaps(&history);
     history_clear(&history);

@@ -74,6 +74,7 @@ struct history {
      * if `is_whole` is set, and otherwise a prefix. */
     const char *key;
     bool is_whole;
+    const void *context; /* for an others_read_fn */
     /* With `is_whole`, also include the runs of the keys KEY/slot-N, which
      * lockrun --slots uses. */
     bool with_slots;

@@ -1,0 +1,372 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * `lockctl cron convert` copies a crontab, and inserts the variables and the
+ * names that put its lines under lockrun. It moves no line, so each keeps its
+ * variables.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/launch.h"
+#include "cmd/lockctl/cron/exit_status.h"
+#include "cmd/lockctl/cron/host.h"
+#include "cmd/lockctl/cron/line_call.h"
+#include "cmd/lockctl/cron/proposal.h"
+#include "cmd/lockctl/main.h"
+
+/* Debian's cron refuses a crontab with a longer command. */
+enum { COMMAND_BYTES_MAX = 998, LINES_MAX = 2000 };
+
+struct conversion {
+    const char *namespace;
+    const char *text;
+    size_t copied; /* how much of `text` is in `out` */
+    struct hf_buf *out;
+    struct crontab crontab;
+    struct proposal *proposals; /* one for each line of the crontab */
+    /* What the variables in `out` say so far. */
+    bool has_lockrun_as_shell;
+    const char *real_shell;
+    bool has_options;
+};
+
+/* ---- reading ------------------------------------------------------------- */
+
+static bool parse(struct conversion *conversion, const char *user)
+{
+    struct crontab *crontab = &conversion->crontab;
+
+    crontab_clear(crontab);
+    *crontab =
+        (struct crontab){.text = strdup(conversion->text), .is_debian = true};
+    snprintf(crontab->user, sizeof(crontab->user), "%s", user);
+    return crontab->text && crontab_parse(crontab);
+}
+
+/* Whether the word after each schedule seems to be a user, as in /etc/cron.d.
+ * The users need not exist on this machine. */
+static bool names_users(const struct crontab *crontab)
+{
+    bool has_user = false;
+
+    for (const struct crontab_line *line = crontab->lines;
+         line < crontab->lines + crontab->count; line++) {
+        struct shell_scan scan = {.rest = line->command};
+        struct account account;
+
+        if (!line->command)
+            continue;
+        if (strpbrk(line->user, "/=[(") ||
+            shell_is_generic_program(line->user) || !shell_scan_next(&scan) ||
+            *scan.text == '-')
+            return false;
+        has_user = has_user || shell_scan_is(&scan, "[ cd lockrun test") ||
+                   memmem(scan.text, scan.size, "bin/", strlen("bin/")) ||
+                   account_find(line->user, &account);
+    }
+    return has_user;
+}
+
+/* Whether the line is to be below SHELL=lockrun. A call of lockrun that is
+ * there already takes an inner lock. */
+static bool is_wrapped(const struct crontab_line *line)
+{
+    struct shell_scan scan = {.rest = line->command};
+    bool is_piped_into;
+
+    return line->command && !crontab_is_at_reboot(line) &&
+           (line->settings.has_lockrun_as_shell ||
+            !line_call_find(&scan, &is_piped_into));
+}
+
+static const char *real_shell_of(const struct crontab_settings *settings)
+{
+    if (!settings->has_lockrun_as_shell)
+        return settings->shell;
+    return settings->real_shell[0] ? settings->real_shell : "/bin/sh";
+}
+
+/* ---- names --------------------------------------------------------------- */
+
+/* Returns the first line with the same command, user and input. With a variable
+ * between them, two such lines may do different work. */
+static const struct crontab_line *first_equal(const struct crontab_line *line)
+{
+    const struct crontab_line *first = line;
+
+    for (const struct crontab_line *other = line;
+         other > line->crontab->lines && other[-1].command;) {
+        other--;
+        if (is_wrapped(other) && strcmp(other->command, line->command) == 0 &&
+            strcmp(other->user, line->user) == 0 &&
+            strcmp(other->input, line->input) == 0)
+            first = other;
+    }
+    return first;
+}
+
+static void propose_names(struct conversion *conversion)
+{
+    const struct crontab *crontab = &conversion->crontab;
+
+    for (size_t i = 0; i < crontab->count; i++) {
+        const struct crontab_line *line = &crontab->lines[i];
+        struct proposal *proposal = &conversion->proposals[i];
+        struct hf_error error;
+
+        if (!is_wrapped(line) || strstr(line->settings.options, "--key"))
+            continue;
+        if (job_name_read(line->command, proposal->name, &error))
+            lockctl_note(
+                "line %u: %s; lockrun refuses the line until you correct that",
+                line->number, error.text);
+        else if (!proposal->name[0] && first_equal(line) == line)
+            proposal->command = line->command;
+    }
+    proposals_name_all(conversion->proposals, crontab->count);
+}
+
+/* Returns why this name cannot be added to the line, or NULL. */
+static const char *find_obstacle(const struct conversion *conversion,
+                                 const struct crontab_line *line,
+                                 const char *name)
+{
+    const char *command =
+        conversion->text + (line->command - conversion->crontab.text);
+    char read[JOB_NAME_SIZE];
+
+    if (!line->command[0])
+        return "it has no command";
+    if (strcspn(command, "\n") + strlen(" # job: ") + strlen(name) >
+        COMMAND_BYTES_MAX)
+        return "it would be too long for cron";
+    if (job_name_read(phrase_of("%s # job: %s", line->command, name).text, read,
+                      NULL) ||
+        strcmp(read, name) != 0)
+        return "it ends within a quotation; cron cuts a command at each % "
+               "without a backslash";
+    return NULL;
+}
+
+/* ---- writing ------------------------------------------------------------- */
+
+static void copy_until(struct conversion *conversion, size_t end)
+{
+    (void)hf_buf_add(conversion->out, conversion->text + conversion->copied,
+                     end - conversion->copied);
+    conversion->copied = end;
+}
+
+/* Returns where the comments directly above the line begin. Ansible finds its
+ * lines by those, so nothing may come between. */
+static size_t start_with_comments(const struct conversion *conversion,
+                                  const struct crontab_line *line)
+{
+    const char *text = conversion->text;
+    size_t start = line->start;
+
+    while (start > conversion->copied) {
+        const char *newline = memrchr(text, '\n', start - 1);
+        const char *above = newline ? newline + 1 : text;
+
+        if (*above != '#')
+            break;
+        start = (size_t)(above - text);
+    }
+    return start;
+}
+
+static void write_lockrun_as_shell(struct hf_buf *out)
+{
+    char path[PATH_MAX];
+
+    if (!hf_own_path(path))
+        snprintf(path, sizeof(path), "/usr/bin/");
+    (void)hf_buf_printf(out, "SHELL=%.*slockrun\n",
+                        (int)(basename(path) - path), path);
+}
+
+/* Inserts the variables that the line needs. */
+static void write_variables(struct conversion *conversion,
+                            const struct crontab_line *line)
+{
+    const char *shell = real_shell_of(&line->settings);
+    struct hf_buf *out = conversion->out;
+
+    copy_until(conversion, start_with_comments(conversion, line));
+    if (!is_wrapped(line)) {
+        if (conversion->has_lockrun_as_shell)
+            (void)hf_buf_printf(out, "SHELL=%s\n", shell);
+        conversion->has_lockrun_as_shell = false;
+        return;
+    }
+    if (strcmp(conversion->real_shell, shell) != 0)
+        (void)hf_buf_printf(out, "LOCKRUN_SHELL=%s\n", shell);
+    if (!conversion->has_lockrun_as_shell)
+        write_lockrun_as_shell(out);
+    if (!conversion->has_options)
+        (void)hf_buf_printf(out,
+                            "LOCKRUN_OPTIONS=--class=batch --namespace=%s\n",
+                            conversion->namespace);
+    conversion->real_shell = shell;
+    conversion->has_lockrun_as_shell = conversion->has_options = true;
+}
+
+static void write_name(struct conversion *conversion,
+                       const struct crontab_line *line)
+{
+    const struct proposal *proposal =
+        &conversion->proposals[first_equal(line) - conversion->crontab.lines];
+    const char *obstacle;
+
+    if (!proposal->command)
+        return;
+    obstacle = find_obstacle(conversion, line, proposal->name);
+    copy_until(conversion, line->end);
+    if (obstacle)
+        lockctl_note("line %u gets no name, because %s", line->number,
+                     obstacle);
+    else
+        (void)hf_buf_printf(conversion->out, " # job: %s", proposal->name);
+}
+
+static bool is_before_wrapped_line(const struct crontab_line *line)
+{
+    const struct crontab_line *end =
+        line->crontab->lines + line->crontab->count;
+
+    while (line < end && !line->command)
+        line++;
+    return line < end && is_wrapped(line) &&
+           !line->settings.has_lockrun_as_shell;
+}
+
+static void convert_variable(struct conversion *conversion,
+                             const struct crontab_line *line)
+{
+    bool is_shell = strcmp(line->variable, "SHELL") == 0;
+    const char *value = line->value;
+
+    if (is_shell && !line->settings.has_lockrun_as_shell &&
+        is_before_wrapped_line(line)) {
+        copy_until(conversion,
+                   (size_t)(line->variable - conversion->crontab.text));
+        (void)hf_buf_add_str(conversion->out, "LOCKRUN_");
+        conversion->real_shell = value;
+    } else if (is_shell) {
+        conversion->has_lockrun_as_shell = line->settings.has_lockrun_as_shell;
+    } else if (strcmp(line->variable, "LOCKRUN_SHELL") == 0) {
+        conversion->real_shell = *value ? value : "/bin/sh";
+    } else if (strcmp(line->variable, "LOCKRUN_OPTIONS") == 0) {
+        conversion->has_options = *value;
+        copy_until(conversion, line->end);
+        /* A namespace would change the keys of named lines for each host. */
+        if (strstr(value, "--class") && !strstr(value, "--class=default") &&
+            !strstr(value, "--namespace") && !strstr(value, "--key"))
+            (void)hf_buf_printf(conversion->out, " --namespace=%s",
+                                conversion->namespace);
+        else if (strstr(value, "--namespace") &&
+                 !strstr(value, conversion->namespace))
+            lockctl_note("line %u keeps the namespace that it has",
+                         line->number);
+    }
+}
+
+static void warn_about(const struct crontab_line *line)
+{
+    if (!hf_schedule_digest(line->schedule))
+        lockctl_note("line %u: its schedule is not understood, so it will not "
+                     "be watched",
+                     line->number);
+    if (exit_status_is_replaced(line->command))
+        lockctl_note("line %u: " EXIT_STATUS_REPLACED "; remove that ending",
+                     line->number);
+    if (exit_status_is_lost_in_pipe(line->command))
+        lockctl_note("line %u: only the last program of a pipeline can make it "
+                     "fail; with bash, begin with set -o pipefail",
+                     line->number);
+    if (exit_status_has_guard(line->command))
+        lockctl_note("line %u: if its test or lock skips the work on one host, "
+                     "no other host runs it instead; remove that guard",
+                     line->number);
+}
+
+static void convert_lines(struct conversion *conversion)
+{
+    const struct crontab *crontab = &conversion->crontab;
+    size_t size = strlen(conversion->text);
+
+    propose_names(conversion);
+    for (const struct crontab_line *line = crontab->lines;
+         line < crontab->lines + crontab->count; line++) {
+        if (line->variable)
+            convert_variable(conversion, line);
+        else
+            write_variables(conversion, line);
+        if (is_wrapped(line)) {
+            write_name(conversion, line);
+            warn_about(line);
+        }
+    }
+    copy_until(conversion, size);
+    if (conversion->text[size - 1] != '\n')
+        (void)hf_buf_add_str(conversion->out, "\n");
+    if (conversion->has_options && !strstr(conversion->text, "--max-run"))
+        lockctl_note("a job that hangs blocks its later runs; add a limit such "
+                     "as --max-run=2h to LOCKRUN_OPTIONS");
+}
+
+static int convert(struct lockctl *ctl, const char *text)
+{
+    struct conversion conversion = {.namespace = ctl->opts.operands[0],
+                                    .text = text,
+                                    .out = &ctl->out,
+                                    .real_shell = "/bin/sh"};
+    bool is_parsed = parse(&conversion, "");
+    int status = 0;
+
+    if (conversion.crontab.count > LINES_MAX)
+        status = lockctl_failf(HF_ERR_USAGE,
+                               "the crontab has more than %d lines; split it",
+                               LINES_MAX);
+    else if (is_parsed && (names_users(&conversion.crontab) ||
+                           parse(&conversion, "its owner")))
+        conversion.proposals =
+            calloc(conversion.crontab.count + 1, sizeof(*conversion.proposals));
+    if (conversion.proposals)
+        convert_lines(&conversion);
+    else if (!status)
+        status = lockctl_failf(HF_ERR_NOMEM, "out of memory for the crontab");
+    free(conversion.proposals);
+    crontab_clear(&conversion.crontab);
+    return status;
+}
+
+int lockctl_cron_convert(struct lockctl *ctl)
+{
+    struct hf_buf text = HF_BUF_INIT(CRONTAB_BYTES_MAX);
+    struct hf_error error;
+    int errnum, status;
+
+    if (job_namespace_check(ctl->opts.operands[0], &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json || ctl->is_in_shell || isatty(STDIN_FILENO))
+        return lockctl_failf(HF_ERR_USAGE,
+                             "this command is a filter for crontabs: crontab "
+                             "-l | lockctl cron convert %s",
+                             ctl->opts.operands[0]);
+    errnum = hf_read_all(STDIN_FILENO, &text);
+    if (errnum)
+        status = lockctl_failf(HF_ERR_USAGE, "cannot read the crontab: %s",
+                               strerror(errnum));
+    else if (!text.size || strlen(text.data) != text.size)
+        status = lockctl_failf(
+            HF_ERR_USAGE, "the input is empty, or is no text; give a crontab");
+    else
+        status = convert(ctl, text.data);
+    hf_buf_clear(&text);
+    return status;
+}

@@ -1,0 +1,404 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * `lockctl cron sync` leaves each user's schedule file on this host
+ * (client/job/cron.h), and then sends that user's jobs to the arbiters.
+ *
+ * A child process sends them with that user's rights. So nobody can make a job
+ * expected that they could not lock. A schedule file also reminds us that the
+ * arbiters have a list, which must be deleted when the user's lines are gone.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/utsname.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/escape.h"
+#include "base/file.h"
+#include "base/fnv.h"
+#include "base/utf8.h"
+#include "cli/user.h"
+#include "client/config.h"
+#include "client/identity/machine.h"
+#include "client/job/cron.h"
+#include "client/open.h"
+#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cron/user_jobs.h"
+#include "cmd/lockctl/main.h"
+
+enum {
+    /* Under cron we wait, because the jobs of all hosts start with the minute.
+     */
+    DELAY_LEAST_MS = 5000,
+    DELAY_SPREAD_MS = 50000,
+    /* The room for jobs in the record of a list, and what a job needs there
+       besides its texts. */
+    LIST_BYTES = HF_STORE_VALUE_BYTES_MAX - 2500,
+    JOB_BYTES = 130
+};
+
+struct sync {
+    struct lockctl *ctl;
+    struct host_jobs all;      /* found without the store */
+    struct hf_cron_list empty; /* what all lists of this host have in common */
+    bool is_by_cron;
+};
+
+/* ---- the schedule files -------------------------------------------------- */
+
+static struct phrase path_of(uid_t uid)
+{
+    return phrase_of(HF_SCHEDULE_FOLDER "/%u", (unsigned)uid);
+}
+
+/* Returns 0 or an errno. */
+static int write_for_user(uid_t uid, const struct hf_buf *text)
+{
+    struct phrase path = path_of(uid);
+    struct hf_temp_file file;
+    int errnum;
+
+    if (mkdir(HF_SCHEDULE_FOLDER, 0755) ? errno != EEXIST
+                                        : chmod(HF_SCHEDULE_FOLDER, 0755) != 0)
+        return errno;
+    errnum =
+        text->failed ? ENOMEM : hf_file_begin(&file, AT_FDCWD, path.text, 0400);
+    if (errnum)
+        return errnum;
+    errnum = hf_write_all(file.fd, text->data, text->size);
+    if (!errnum && fchown(file.fd, uid, (gid_t)-1))
+        errnum = errno;
+    if (!errnum)
+        return hf_file_commit(&file, 0);
+    hf_file_abort(&file);
+    return errnum;
+}
+
+/* Returns the exit status. */
+static int write_schedule_file(const struct sync *sync,
+                               const struct user_jobs *jobs)
+{
+    struct hf_buf text = HF_BUF_INIT(HF_SCHEDULE_FILE_MAX);
+    int errnum;
+
+    (void)hf_buf_printf(&text, "%s\n", sync->empty.zone);
+    for (size_t i = 0; i < jobs->count; i++) {
+        if (strcmp(jobs->jobs[i].class_name, hf_class_batch.name) == 0 &&
+            !jobs->origins[i].line->crontab->why_ignored[0])
+            (void)hf_buf_printf(&text, "%s %s\n", jobs->jobs[i].key,
+                                jobs->jobs[i].schedule);
+    }
+    errnum = write_for_user(jobs->uid, &text);
+    hf_buf_clear(&text);
+    if (!errnum)
+        return 0;
+    /* An outdated schedule could skip runs. */
+    (void)!truncate(path_of(jobs->uid).text, 0);
+    return lockctl_failf(
+        errnum == ENOSPC ? HF_ERR_NOSPACE : HF_ERR_UNAVAILABLE,
+        "cannot write %s: %s; a job that cron starts late may run twice",
+        path_of(jobs->uid).text, strerror(errnum));
+}
+
+/* ---- sending ------------------------------------------------------------- */
+
+/*
+ * Puts the jobs of list->part into the list. Returns false if some do not fit.
+ * The key decides the part, so that a job stays in its list when others come
+ * and go.
+ */
+static bool fill_list(const struct user_jobs *jobs, struct hf_cron_list *list)
+{
+    size_t bytes = 0;
+
+    list->job_count = 0;
+    for (size_t i = 0; i < jobs->count; i++) {
+        const struct hf_cron_job *job = &jobs->jobs[i];
+
+        if (hf_fnv(HF_FNV_START, job->key, strlen(job->key)) % list->parts !=
+            list->part)
+            continue;
+        bytes += JOB_BYTES + strlen(job->key) + strlen(job->class_name) +
+                 strlen(job->schedule);
+        if (bytes > LIST_BYTES || list->job_count == HF_CRON_LIST_JOBS_MAX)
+            return false;
+        list->jobs[list->job_count++] = *job;
+    }
+    return true;
+}
+
+static bool fits_into_parts(const struct user_jobs *jobs,
+                            struct hf_cron_list *list)
+{
+    for (list->part = 0; list->part < list->parts; list->part++) {
+        if (!fill_list(jobs, list))
+            return false;
+    }
+    return true;
+}
+
+static void print_sent(const struct sync *sync, const char *user,
+                       const struct user_jobs *jobs)
+{
+    struct hf_json json;
+
+    if (sync->ctl->options.is_json) {
+        lockctl_begin_json(sync->ctl, &json);
+        hf_json_text(&json, "user", user);
+        hf_json_u64(&json, "jobs", jobs->count);
+        hf_json_text(&json, "problem", jobs->problem);
+        (void)hf_json_end_line(&json);
+    } else if (!sync->is_by_cron) {
+        hf_escape_line(&sync->ctl->out, "listed %zu job%s of %s%s%s",
+                       jobs->count, jobs->count == 1 ? "" : "s", user,
+                       jobs->problem[0] ? "; " : "", jobs->problem);
+    }
+}
+
+/* Sends the lists of a user through the open store. */
+static enum hf_err send_lists(const struct sync *sync, const char *user,
+                              const struct user_jobs *jobs,
+                              struct hf_error *error)
+{
+    struct hf_request request = {.kind = HF_REQUEST_CRON_SYNC,
+                                 .in.cron = sync->empty};
+    struct hf_cron_list *list = &request.in.cron;
+    enum hf_err err = HF_ERR_OK;
+
+    list->jobs = calloc(HF_CRON_LIST_JOBS_MAX, sizeof(*list->jobs));
+    if (!list->jobs)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
+    list->uid = jobs->uid;
+    snprintf(list->user, sizeof(list->user), "%s", user);
+    memcpy(list->problem, jobs->problem, sizeof(list->problem));
+    while (list->parts < HF_CRON_PARTS_MAX && !fits_into_parts(jobs, list))
+        list->parts++;
+    for (list->part = 0; !err && list->part < list->parts; list->part++) {
+        if (!fill_list(jobs, list))
+            snprintf(list->problem, sizeof(list->problem),
+                     "the jobs of %s are too many to be watched", user);
+        err = lockctl_call(sync->ctl, &request, error);
+        hf_request_clear(&request);
+    }
+    free(list->jobs);
+    if (!err)
+        print_sent(sync, user, jobs);
+    return err;
+}
+
+/* Sends a list without jobs. This and the following functions return an exit
+ * status. */
+static int send_no_jobs(const struct sync *sync, uid_t uid, const char *problem)
+{
+    struct user_jobs none = {.uid = uid};
+    struct hf_error error;
+    int status = 0;
+
+    snprintf(none.problem, sizeof(none.problem), "%.*s",
+             (int)sizeof(none.problem) - 1, problem);
+    if (lockctl_open(sync->ctl, false, &error) ||
+        send_lists(sync, hf_user_name(uid).text, &none, &error))
+        status = lockctl_fail(&error);
+    lockctl_close(sync->ctl);
+    return status;
+}
+
+/* Sends the jobs of the user that we are. */
+static int send_own_jobs(const struct sync *sync, const char *user)
+{
+    struct hf_error error;
+    enum hf_err err = lockctl_open(sync->ctl, false, &error);
+    struct user_jobs jobs = user_jobs_model(sync->ctl);
+
+    jobs.uid = geteuid();
+    if (!err)
+        err = user_jobs_find(&jobs, &sync->all.host, &error);
+    if (!err)
+        err = send_lists(sync, user, &jobs, &error);
+    user_jobs_clear(&jobs);
+    lockctl_close(sync->ctl);
+    return err ? lockctl_failf(err, "the jobs of %s are not listed: %s", user,
+                               error.text)
+               : 0;
+}
+
+/* The user may stop the child, which must not hold up the lists of others. */
+static int wait_for_child(pid_t pid, const char *user)
+{
+    int status;
+
+    while (waitpid(pid, &status, WUNTRACED) == pid) {
+        if (WIFEXITED(status))
+            return WEXITSTATUS(status);
+        if (WIFSTOPPED(status))
+            (void)kill(pid, SIGKILL);
+    }
+    return lockctl_failf(
+        HF_ERR_INTERNAL,
+        "a signal has ended the process that lists the jobs of %s", user);
+}
+
+static int send_as_user(const struct sync *sync, const struct account *account)
+{
+    struct hf_error error;
+    pid_t pid = fork();
+    int status;
+
+    if (pid < 0)
+        return lockctl_failf(HF_ERR_UNAVAILABLE, "cannot create a process: %s",
+                             strerror(errno));
+    if (pid == 0) {
+        hf_buf_reset(&sync->ctl->out);
+        status = account_become(account, &error)
+                     ? lockctl_fail(&error)
+                     : send_own_jobs(sync, account->name);
+        (void)lockctl_flush(sync->ctl);
+        _exit(status);
+    }
+    status = wait_for_child(pid, account->name);
+    /* The user's jobs fail in the same way, and only root can say so. */
+    if (status == hf_err_status(HF_ERR_CONFIG) ||
+        status == hf_err_status(HF_ERR_DENIED))
+        (void)send_no_jobs(
+            sync, account->uid,
+            phrase_of(
+                "the lines of %s cannot run, because that user cannot use the "
+                "arbiters; is it in the group " HF_CREDENTIALS_GROUP "?",
+                account->name)
+                .text);
+    return status;
+}
+
+static int send_jobs(const struct sync *sync, uid_t uid)
+{
+    for (const struct account *account = sync->all.host.accounts;
+         uid && account; account = account->next) {
+        if (account->uid == uid)
+            return send_as_user(sync, account);
+    }
+    return send_own_jobs(sync, "root");
+}
+
+static bool has_list(const struct user_jobs *jobs)
+{
+    return jobs && (jobs->uses_store || jobs->problem[0]);
+}
+
+static int first_failure(int earlier, int later)
+{
+    return earlier ? earlier : later;
+}
+
+/* Deletes the lists of the users who have a schedule file, but no lines any
+ * more. */
+static int delete_old_lists(const struct sync *sync)
+{
+    DIR *folder = opendir(HF_SCHEDULE_FOLDER);
+    const struct dirent *entry;
+    int status = 0;
+
+    if (!folder)
+        return 0;
+    while (!status && (entry = readdir(folder))) {
+        char *end;
+        uid_t uid = (uid_t)strtoul(entry->d_name, &end, 10);
+
+        if (*end || has_list(host_jobs_of(&sync->all, uid)))
+            continue;
+        (void)!truncate(path_of(uid).text, 0);
+        status = send_no_jobs(sync, uid, "");
+        if (!status)
+            (void)unlink(path_of(uid).text);
+    }
+    (void)closedir(folder);
+    return status;
+}
+
+static void sleep_at_random(struct hf_sys *sys)
+{
+    uint32_t random = 0;
+
+    (void)sys->random(sys, &random, sizeof(random));
+    (void)poll(NULL, 0, DELAY_LEAST_MS + (int)(random % DELAY_SPREAD_MS));
+}
+
+static int sync_all(const struct sync *sync)
+{
+    const struct user_jobs *users = sync->all.users;
+    int status = 0;
+
+    for (size_t i = 0; i < sync->all.count; i++) {
+        if (has_list(&users[i]))
+            status =
+                first_failure(status, write_schedule_file(sync, &users[i]));
+    }
+    if (sync->is_by_cron && sync->all.host.accounts)
+        sleep_at_random(&sync->ctl->sys);
+    for (size_t i = 0; i < sync->all.count; i++) {
+        if (has_list(&users[i]))
+            status = first_failure(status, send_jobs(sync, users[i].uid));
+    }
+    return first_failure(status, delete_old_lists(sync));
+}
+
+static enum hf_err describe_host(struct hf_sys *sys, struct hf_cron_list *list,
+                                 struct hf_error *error)
+{
+    struct utsname here = {.nodename = ""};
+    struct hf_machine machine;
+
+    if (hf_machine_read(&machine, error))
+        return error->code;
+    (void)uname(&here);
+    snprintf(list->host, sizeof(list->host), "%s", here.nodename);
+    hf_utf8_replace_invalid(list->host);
+    snprintf(list->machine, sizeof(list->machine), "%s", machine.name);
+    cron_host_zone(sys->wall(sys).ns / 1000000, list->zone);
+    return HF_ERR_OK;
+}
+
+/* Without an arbiter there is nothing to do. But settings that cannot be read
+ * may name one. */
+static int explain_no_arbiter(const struct sync *sync)
+{
+    struct hf_config config;
+    struct hf_error error;
+
+    if (hf_config_read(&sync->ctl->sys, hf_config_file(), &config, &error))
+        return lockctl_fail(&error);
+    hf_config_clear(&config);
+    if (!sync->is_by_cron)
+        lockctl_note("this host has no arbiter, so lockctl jobs reads the "
+                     "crontabs itself");
+    return 0;
+}
+
+int lockctl_cron_sync(struct lockctl *ctl)
+{
+    struct sync sync = {
+        .ctl = ctl, .empty.parts = 1, .is_by_cron = hf_cron_is_parent(false)};
+    struct user_jobs model = user_jobs_model(ctl);
+    struct hf_error error;
+    int status;
+
+    if (geteuid() != 0)
+        return lockctl_failf(
+            HF_ERR_DENIED,
+            "cron sync reads the crontabs of all users; run it as root");
+    if (!hf_store_is_remote(&ctl->sys, ctl->options.store))
+        return explain_no_arbiter(&sync);
+    if (host_jobs_read(&sync.all, &model, &error) ||
+        describe_host(&ctl->sys, &sync.empty, &error))
+        status = lockctl_fail(&error);
+    else
+        status = sync_all(&sync);
+    host_jobs_clear(&sync.all);
+    return status;
+}
