@@ -405,6 +405,29 @@ job_ends_well() {
     at web1 lockctl host renew
 }
 
+@test "a replacement that the arbiter refuses is an error, although the host is enrolled" {
+    serve
+    joins web1 "$(token)"
+    before=$(cat web1/*)
+    line=$(token --replace --names=web1 --ttl=1s)
+    within 30 eval 'lockctl join-token ls | grep -q expired'
+    exits 77 'is expired' joins web1 "$line"
+    exits 77 'keeps its old key' joins web1 "$line" --dry-run
+    line=$(replacing web1)
+    lockctl join-token revoke "$(lockctl join-token ls | awk '$2 == "valid" { print $1 }')"
+    exits 77 'is revoked' joins web1 "$line"
+    # A restore of the store can lose a token.
+    exits 77 'does not know' joins web1 "hf1.$(printf %032d 7).${line#hf1.*.}"
+    exits 77 'is for web2' joins web1 "$(replacing web2)"
+    exits 0 'enrolled already' joins web1 "$(token)"
+    [ "$before" = "$(cat web1/*)" ]
+
+    line=$(replacing web1)
+    joins web1 "$line"
+    joins web1 "$(replacing web1)"
+    exits 77 'is used-up' joins web1 "$line"
+}
+
 @test "a token replaces only one host, and never a person or a server" {
     serve
     exits 64 'one exact name' token --replace

@@ -69,7 +69,8 @@ static void print_enrolled(struct lockctl *ctl, const char *name,
                            const char *group, const struct hf_enrolled *result)
 {
     if (!result->has_changed) {
-        (void)hf_buf_printf(&ctl->out, "%s is enrolled already\n", name);
+        (void)hf_buf_printf(
+            &ctl->out, "%s is enrolled already, and keeps its key\n", name);
         return;
     }
     if (result->replaces)

@@ -292,17 +292,19 @@ static enum hf_err ensure_key(struct enrolling *enrolling,
  * server that this CA has certified.
  */
 static enum hf_err request_certificate(struct enrolling *enrolling,
-                                       struct hf_error *error)
+                                       bool is_dry_run, struct hf_error *error)
 {
     static const struct hf_remote_files no_files;
     struct hf_enrollment_in *in = &enrolling->request.in.enrollment;
-    struct hf_config trust = {.proxy = enrolling->config.proxy};
+    const char *proxy = enrolling->config.proxy;
+    struct hf_config trust = {.proxy = proxy ? strdup(proxy) : NULL};
     const char *store = enrolling->store.data;
     struct hf_transport *transport;
     struct hf_http_client *http;
     enum hf_err err = HF_ERR_OK;
 
-    enrolling->config.proxy = NULL;
+    if (proxy && !trust.proxy)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     if (hf_fetch_ca(enrolling->join_token, trust.proxy, &trust.ca, error) ||
         hf_https_client_new(store, store, &trust, &http, error) ||
         hf_remote_new(enrolling->sys, store, http, &no_files, &transport,
@@ -310,7 +312,7 @@ static enum hf_err request_certificate(struct enrolling *enrolling,
         hf_config_clear(&trust);
         return error->code;
     }
-    in->dry_run = enrolling->is_dry_run;
+    in->dry_run = is_dry_run;
     memcpy(in->secret, enrolling->join_token->secret, sizeof(in->secret));
     snprintf(in->host.name, sizeof(in->host.name), "%s", enrolling->name);
     err = hf_call(enrolling->sys, transport, &enrolling->request, error);
@@ -355,7 +357,8 @@ static enum hf_err enroll_anew(struct enrolling *enrolling,
     snprintf(enrolling->key_path, sizeof(enrolling->key_path), "%s.key",
              result->path);
     if ((!has_settings && compose_settings(enrolling, &settings, error)) ||
-        ensure_key(enrolling, error) || request_certificate(enrolling, error))
+        ensure_key(enrolling, error) ||
+        request_certificate(enrolling, enrolling->is_dry_run, error))
         err = error->code;
     else if (enrolling->is_dry_run)
         result->has_changed = true;
@@ -396,9 +399,31 @@ static enum hf_err check_credentials(const struct enrolling *enrolling,
 }
 
 /*
+ * Check that the host already has what the join token would give it. In a dry
+ * run with the host's present key, the arbiter accepts a token that replaces a
+ * host and is used up only if that token has enrolled this key.
+ */
+static enum hf_err check_nothing_to_replace(struct enrolling *enrolling,
+                                            struct hf_error *error)
+{
+    struct hf_request *request = &enrolling->request;
+
+    hf_request_clear(request);
+    *request = (struct hf_request){.kind = HF_REQUEST_HOST_ENROLL};
+    (void)read_public_key(enrolling->config.key,
+                          request->in.enrollment.host.public_key);
+    if (request_certificate(enrolling, true, error))
+        return hf_error_wrap(error,
+                             "%s keeps its old key, which is still valid",
+                             enrolling->name);
+    return HF_ERR_OK;
+}
+
+/*
  * Enroll a host that has an unexpired certificate. Only the arbiter knows
  * whether that certificate still counts, and whether the token is meant to
- * replace it. If it counts, a refusal of the token is no error.
+ * replace it. If it counts and is not to be replaced, the refusal of a new key
+ * is no error.
  */
 static enum hf_err enroll_again(struct enrolling *enrolling,
                                 struct hf_enrolled *result,
@@ -416,7 +441,7 @@ static enum hf_err enroll_again(struct enrolling *enrolling,
         return err;
     if (!enrolling->is_dry_run)
         (void)unlink(enrolling->key_path);
-    return HF_ERR_OK;
+    return check_nothing_to_replace(enrolling, error);
 }
 
 /* Send a request that changes nothing to `store`, and so learn its arbiters. */
