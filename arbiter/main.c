@@ -151,9 +151,6 @@ static int run_command(struct arbiter_options *options,
                                  : arbiter_serve(options);
     if (strcmp(command, "enroll") == 0 && opts->operand_count == 2)
         err = arbiter_enroll(options, opts->operands[1], &error);
-    else if (strcmp(command, "revoke") == 0)
-        err = hf_error_set(&error, HF_ERR_USAGE,
-                           "\"revoke\": replaced by \"lockctl host revoke\"");
     else if (strcmp(command, "bootstrap") == 0 && opts->operand_count >= 2)
         err = arbiter_bootstrap(options, opts->operands[1],
                                 (const char *const *)opts->operands + 2,

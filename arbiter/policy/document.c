@@ -16,9 +16,6 @@
  * rule that a newer arbiter has written. */
 static const struct hf_field class_fields[] = {
     HF_CLASS_FIELDS,
-    HF_CLASS_MEMBER("hold_min_ms", retired.hold_min_ms, I64),
-    HF_CLASS_MEMBER("duplicate_window_ms", retired.duplicate_window_ms, I64),
-    HF_CLASS_MEMBER("has_hold_max", retired.has_hold_max, BOOL),
     HF_FIELD_END,
 };
 static const struct hf_field member_fields[] = {
@@ -73,7 +70,6 @@ void policy_document_clear(struct policy_document *document)
     free(document->classes);
     free(document->access.issuers);
     free(document->members);
-    free(document->revocations);
     memset(document, 0, sizeof(*document));
 }
 
@@ -85,6 +81,9 @@ enum hf_err policy_document_decode(const struct hf_buf *text,
         hf_field_decode(policy_document_fields, text->size ? text->data : "",
                         text->size, to, error);
 
+    free(to->revocations);
+    to->revocations = NULL;
+    to->revocation_count = 0;
     if (!err && (to->class_count > HF_CLASSES_MAX ||
                  to->access.issuer_count > ARBITER_ISSUERS_MAX)) {
         policy_document_clear(to);
@@ -150,13 +149,6 @@ bool policy_describe_revocation(const struct hf_revocation *revocation,
                       "valid", state);
 }
 
-static const char *retired_field_of(const struct hf_class *class)
-{
-    const char *field = class ? hf_class_retired_field(class) : NULL;
-
-    return field ? field : "none";
-}
-
 /* Append the fields in which two versions of a class differ. `before` is NULL
  * for a new class, which is then compared with the default values. */
 static bool compare_class(const struct hf_class *before,
@@ -184,9 +176,7 @@ static bool compare_class(const struct hf_class *before,
         hf_buf_clear(&old);
         hf_buf_clear(&new);
     }
-    return is_complete &&
-           add_change(to, "class", after->name, "retired field",
-                      retired_field_of(before), retired_field_of(after));
+    return is_complete;
 }
 
 /* Append the changes to one identity. Either `before` or `after` may be

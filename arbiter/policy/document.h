@@ -41,8 +41,8 @@ struct policy_document {
     bool omits_persons;
     bool omits_readers;
     struct arbiter_access access;
-    /* Release 0.9.0 keeps its revocations here. This list only passes
-     * revocations to and from that release; see revocations.h. */
+    /* Release 0.10.0 stored a second copy of the revocations (revocations.h)
+     * here. policy_document_decode accepts that copy, and discards it. */
     struct hf_revocation *revocations;
     size_t revocation_count;
     /* The largest ttl.max of any class since the arbiter started. This is saved

@@ -41,13 +41,6 @@
 #define STAMP_LIMIT hf_span_ms(20000)
 
 enum { POLICY_PATH_SIZE = 32 };
-/* While there are at most this many revocations, the stored document has a copy
- * of them, so that arbiters of release 0.9.0 obey them during an upgrade. */
-enum { COPIED_REVOCATIONS_MAX = 256 };
-/* That release refuses unknown members, so the copy has this value in `by`
- * instead of is_own_ca. Without it, importing the copy would make a revocation
- * permanent. */
-#define BY_OWN_CA "the built-in CA"
 /* A value of head_hash that makes the next round read everything. */
 enum { HEAD_UNREAD = 1 };
 
@@ -119,10 +112,6 @@ struct policy {
 
     struct hf_durable_file *file;             /* the state file, or NULL */
     struct hf_durable_file *revocations_file; /* may be NULL */
-    /* The revocations from a state file of release 0.9.0. They stay in that
-     * file until revocations_file has them. */
-    struct hf_revocation *imported;
-    size_t imported_count;
     /* the largest ttl.max of any class since the arbiter started */
     int64_t ttl_max_ms;
     int64_t saved_ttl_max_ms; /* ttl_max_ms from the arbiter's previous run */
@@ -197,8 +186,6 @@ static void save_state_file(struct policy *policy, bool blocks)
     if (!policy->file)
         return;
     copy.ttl_max_ms = policy->ttl_max_ms;
-    copy.revocations = policy->imported;
-    copy.revocation_count = policy->imported_count;
     (void)hf_field_encode(policy_document_fields, &copy, &text);
     policy->file->ops->start_write(policy->file, &text);
     policy->is_saving = true;
@@ -209,27 +196,9 @@ static void save_state_file(struct policy *policy, bool blocks)
 
 static void save_files(struct policy *policy, bool blocks)
 {
-    if (revocations_save(policy->revocations, policy->revocations_file, blocks))
-        policy->imported_count = 0;
+    revocations_save(policy->revocations, policy->revocations_file, blocks);
     if (policy->is_unsaved || policy->is_saving)
         save_state_file(policy, blocks);
-}
-
-/* Add the revocations that release 0.9.0 has written into a document. */
-static enum hf_err import_revocations(struct policy *policy,
-                                      const struct policy_document *document,
-                                      struct hf_error *error)
-{
-    for (size_t i = 0; i < document->revocation_count; i++) {
-        struct hf_revocation revocation = document->revocations[i];
-
-        revocation.is_own_ca = strcmp(revocation.by, BY_OWN_CA) == 0;
-        if (!revocation_has_ended(&revocation,
-                                  policy->context->wall.ns / 1000000) &&
-            revocations_add(policy->revocations, &revocation, error))
-            return error->code;
-    }
-    return HF_ERR_OK;
 }
 
 static enum hf_err load_state_file(struct policy *policy,
@@ -276,13 +245,8 @@ static enum hf_err load_files(struct policy *policy,
         revocations_load(policy->revocations, files->revocations, error) ||
         (!current->version &&
          revocations_load(policy->revocations, files->former_revocations,
-                          error)) ||
-        import_revocations(policy, current, error))
+                          error)))
         return error->code;
-    policy->imported = current->revocations;
-    policy->imported_count = current->revocation_count;
-    current->revocations = NULL;
-    current->revocation_count = 0;
     return HF_ERR_OK;
 }
 
@@ -330,46 +294,14 @@ static void install_policy(struct policy *policy, struct policy_document *from)
                 current->by);
 }
 
-/* Encode the rules of `document` into policy->text, with a copy of the
- * revocations if they are few and there is room. Errors: USAGE (the rules are
- * too long), NOMEM. */
-static enum hf_err encode_for_store(struct policy *policy,
-                                    const struct policy_document *document)
-{
-    struct policy_document copy = *document;
-
-    copy.revocation_count = revocations_count(policy->revocations);
-    if (copy.revocation_count &&
-        copy.revocation_count <= COPIED_REVOCATIONS_MAX) {
-        enum hf_err err;
-
-        copy.revocations =
-            calloc(copy.revocation_count, sizeof(*copy.revocations));
-        if (!copy.revocations)
-            return HF_ERR_NOMEM;
-        revocations_list(policy->revocations, copy.revocations);
-        for (size_t i = 0; i < copy.revocation_count; i++) {
-            if (copy.revocations[i].is_own_ca)
-                memcpy(copy.revocations[i].by, BY_OWN_CA, sizeof(BY_OWN_CA));
-        }
-        hf_buf_reset(&policy->text);
-        err = hf_field_encode(policy_document_fields, &copy, &policy->text);
-        free(copy.revocations);
-        if (err != HF_ERR_USAGE)
-            return err;
-    }
-    copy.revocations = NULL;
-    copy.revocation_count = 0;
-    hf_buf_reset(&policy->text);
-    return hf_field_encode(policy_document_fields, &copy, &policy->text);
-}
-
 static enum hf_err encode_document(struct policy *policy,
                                    const struct policy_document *document,
                                    struct hf_error *error)
 {
-    enum hf_err err = encode_for_store(policy, document);
+    enum hf_err err;
 
+    hf_buf_reset(&policy->text);
+    err = hf_field_encode(policy_document_fields, document, &policy->text);
     if (err == HF_ERR_USAGE)
         return hf_error_set(error, HF_ERR_CONFIG,
                             "the policy has more than %d bytes; remove classes "
@@ -729,14 +661,12 @@ static enum hf_err write_policy(struct policy *policy,
 }
 
 /* Append one record to the log of revocations. The stored rules stay as they
- * are. Their document is written only to update its copy of the revocations, or
+ * are. Their document is written only if the store has none,
  * because a head must not exist without it. */
 static enum hf_err append_revocations(struct policy *policy,
                                       struct hf_error *error)
 {
-    bool has_parts =
-        !policy->head_revision ||
-        revocations_count(policy->revocations) <= COPIED_REVOCATIONS_MAX;
+    bool has_parts = !policy->head_revision;
     struct hf_policy_out changes = {0};
     bool is_encoded;
 
@@ -837,8 +767,6 @@ static enum hf_err decide_after_read(struct policy *policy,
                     !document->version))
         err = prepare_next(policy, request->caller.identity, &policy->next,
                            &out, error);
-    for (size_t i = 0; !err && i < policy->next.class_count; i++)
-        err = hf_class_check_retired(&policy->next.classes[i], error);
     if (out.count)
         document = &policy->next;
     else
@@ -909,10 +837,9 @@ static uint64_t hash_of(const struct hf_action_result *found)
 }
 
 /*
- * Decode the stored policy from the records that were read, and import its
- * revocations. On etcd, also put the stored rules into force if they are newer
- * than the current rules. The first record is the head, because its path sorts
- * first.
+ * Decode the stored policy from the records that were read. On etcd, also put
+ * the stored rules into force if they are newer than the current rules. The
+ * first record is the head, because its path sorts first.
  */
 static enum hf_err handle_parts(struct policy *policy,
                                 const struct hf_action_result *found,
@@ -931,8 +858,6 @@ static enum hf_err handle_parts(struct policy *policy,
                                     "new; see arbiter(8)");
     policy_document_clear(&policy->stored);
     policy->stored = stored;
-    if (import_revocations(policy, &stored, error))
-        return error->code;
     if (policy->context->is_on_etcd && stored.at_ms > policy->current.at_ms) {
         if (policy_document_decode(&policy->text, &copy, error))
             return error->code;
@@ -1098,7 +1023,6 @@ void policy_close(struct policy *policy)
     close_file(policy->file);
     close_file(policy->revocations_file);
     revocations_free(policy->revocations);
-    free(policy->imported);
     free(policy);
 }
 

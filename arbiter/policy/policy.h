@@ -68,7 +68,7 @@ struct hf_time policy_tick(struct policy *policy);
 const struct policy_document *policy_current(const struct policy *policy);
 const struct hf_classes *policy_classes(const struct policy *policy);
 /* Return the issuers and proxies that count under this policy, valid until the
- * next round. If the policy has never had any, such as one of version 0.9.0,
+ * next round. If the policy has never had any,
  * they are those with which this arbiter was started. */
 const struct arbiter_access *
 policy_access(const struct arbiter_context *context,

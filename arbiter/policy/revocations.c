@@ -311,23 +311,6 @@ size_t revocations_count(const struct revocations *set)
     return set->entries.count;
 }
 
-static int by_identity(const void *left, const void *right)
-{
-    const struct hf_revocation *one = left, *other = right;
-
-    return strcasecmp(one->identity, other->identity);
-}
-
-void revocations_list(const struct revocations *set, struct hf_revocation *to)
-{
-    const struct entry *entry;
-    size_t count = 0;
-
-    for (size_t at = 0; (entry = hf_table_next(&set->entries, &at));)
-        to[count++] = revocation_of(entry);
-    qsort(to, count, sizeof(*to), by_identity);
-}
-
 bool revocations_take_news(struct revocations *set)
 {
     bool has_news = set->has_news;
@@ -407,21 +390,21 @@ static void start_save(struct revocations *set, struct hf_durable_file *file)
     set->is_saving = true;
 }
 
-bool revocations_save(struct revocations *set, struct hf_durable_file *file,
+void revocations_save(struct revocations *set, struct hf_durable_file *file,
                       bool blocks)
 {
     if (!file) {
         clear_unsaved(set);
-        return true;
+        return;
     }
     for (;;) {
         if (set->is_saving)
             finish_save(set, file, blocks);
         if (set->is_saving ||
             !hf_time_reached(set->retry_at, set->context->now))
-            return false;
+            return;
         if (!set->unsaved.size && !set->unsaved.failed && !set->has_failed)
-            return true;
+            return;
         start_save(set, file);
     }
 }

@@ -39,9 +39,6 @@ bool revocations_find(const struct revocations *set, const char *identity,
                       struct hf_revocation *to);
 /* Return the number of identities that have a revocation. */
 size_t revocations_count(const struct revocations *set);
-/* Copy all revocations, sorted by identity and ignoring case, to `to`, which
- * must have room for revocations_count of them. */
-void revocations_list(const struct revocations *set, struct hf_revocation *to);
 /* Return whether a revocation has been added since the last call. */
 bool revocations_take_news(struct revocations *set);
 /* Return whether all certificates that the revocation covers are known to have
@@ -59,10 +56,9 @@ enum hf_err revocations_load(struct revocations *set,
 /*
  * Begin or continue to save the changes to `file`, which may be NULL, and must
  * be the same in each call. This waits for the disk only if `blocks` is set. A
- * failure is logged, and a later call tries again. Returns whether everything
- * has been saved.
+ * failure is logged, and a later call tries again.
  */
-bool revocations_save(struct revocations *set, struct hf_durable_file *file,
+void revocations_save(struct revocations *set, struct hf_durable_file *file,
                       bool blocks);
 
 /* ---- the log in the store ------------------------------------------------ */

@@ -138,7 +138,6 @@ static const struct hf_opt freeze_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")
-    HF_OPT_REFUSED(NULL, "why", "replaced by --reason")
     HF_OPT_END,
 };
 
@@ -203,7 +202,6 @@ static const struct hf_opt advance_options[] = {
                 "last epoch, or too few witnesses answer. Tokens can then "
                 "repeat, if the epoch was advanced after the snapshot was "
                 "taken.")
-    HF_OPT_REFUSED(NULL, "why", "replaced by --reason")
     HF_OPT_END,
 };
 
@@ -392,7 +390,6 @@ static const struct hf_opt watch_options[] = {
         .least = 1, .most = INT64_MAX,
         .summary = "Exit after N changes.",
         .help = "Exit after N changes.")
-    HF_OPT_REFUSED("c", NULL, "replaced by -n")
     HF_OPT_END,
 };
 
@@ -405,7 +402,6 @@ static const struct hf_opt jobs_options[] = {
     OPT(since, TEXT, .names = "since", .argument = "TIME",
         .summary = "Count the runs since TIME (default: 24h).",
         .help = "Count the runs since TIME; the default is 24h.")
-    HF_OPT_REFUSED(NULL, "failed", "replaced by --check")
     HF_OPT_END,
 };
 
@@ -506,7 +502,6 @@ static const struct hf_opt ls_options[] = {
         .summary = "Sort by key, age, waiting or lease.",
         .help = "Sort by key (the default), age (oldest first), waiting "
                 "(longest queue first) or lease (next to expire first).")
-    HF_OPT_REFUSED("c", NULL, "replaced by -n")
     HF_OPT_END,
 };
 /* clang-format on */
@@ -530,13 +525,6 @@ static const struct hf_command commands[] = {
 #include "cmd/lockctl/commands.def"
 #undef LOCKCTL_COMMAND
     {.name = NULL},
-};
-
-static const struct hf_retired_command retired_commands[] = {
-    {"held", "is-holder"},
-    {"freezes", "ls --frozen"},
-    {"cluster status", "epoch show --check"},
-    {NULL, NULL},
 };
 
 static const char *const usages[] = {"[OPTION]... COMMAND [OPERAND]...", NULL};
@@ -570,7 +558,6 @@ const struct hf_tool lockctl_tool = {
     .usages = usages,
     .options = common_options,
     .commands = commands,
-    .retired_commands = retired_commands,
     .completer = "lockctl complete",
     .errors = errors,
     .exits = exits,

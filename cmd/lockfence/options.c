@@ -282,11 +282,6 @@ static const struct hf_command commands[] = {
     {.name = NULL},
 };
 
-static const struct hf_retired_command retired_commands[] = {
-    {"pg plan", "pg init --dry-run"},
-    {NULL, NULL},
-};
-
 static const char *const usages[] = {"COMMAND [OPTION]... [OPERAND]...", NULL};
 
 /*
@@ -321,7 +316,6 @@ const struct hf_tool lockfence_tool = {
     .usages = usages,
     .options = common_rows,
     .commands = commands,
-    .retired_commands = retired_commands,
     .exit_intro =
         "For file write, pg init, pg write, pg bump, s3 put and s3 guard, any "
         "status other than 0 and 86 means that no data was changed. The status "

@@ -34,38 +34,6 @@ bool hf_class_has_default_period(const struct hf_class *class)
     return !class->once_per_ms && strcmp(class->name, hf_class_batch.name) == 0;
 }
 
-const char *hf_class_retired_field(const struct hf_class *class)
-{
-    /* Version 0.9.0 stored this window for `batch` although no file set it. The
-     * default period has taken its place. */
-    bool is_built_in = hf_class_has_default_period(class) &&
-                       class->retired.duplicate_window_ms == 30000;
-
-    if (class->retired.hold_min_ms)
-        return "hold_min";
-    if (class->retired.duplicate_window_ms && !is_built_in)
-        return "duplicate_window";
-    if (class->retired.has_hold_max)
-        return "hold_max";
-    return NULL;
-}
-
-enum hf_err hf_class_check_retired(const struct hf_class *class,
-                                   struct hf_error *error)
-{
-    const char *field = hf_class_retired_field(class);
-
-    if (!field)
-        return HF_ERR_OK;
-    return hf_error_set(error, HF_ERR_CONFIG,
-                        "class %s has the field %s, which %s has "
-                        "replaced; change %s.yaml (see holdfast-class(5)), and "
-                        "on an arbiter run lockctl policy apply",
-                        class->name, field,
-                        strcmp(field, "hold_max") == 0 ? "max_run" : "once_per",
-                        class->name);
-}
-
 /*
  * Return the value of the first two digits of `text`, or -1 if they are not
  * digits.
@@ -124,7 +92,8 @@ uint32_t hf_class_digest(const struct hf_class *class)
     int size = snprintf(text, sizeof(text), "%" PRIu32 " %d",
                         hf_class_key_digest(class), class->fails_open);
 
-    /* A class without a period has the same digest as in version 0.9.0. */
+    /* Clients and arbiters of different releases must compute the same digest.
+     */
     if (class->once_per_ms)
         size += snprintf(text + size, sizeof(text) - (size_t)size, " %" PRId64,
                          class->once_per_ms);

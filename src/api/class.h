@@ -58,15 +58,6 @@ struct hf_class {
     /* The period in which lockrun runs a job once (api/period.h),
      * HF_PERIOD_OFF, or 0 if it is not set; see hf_class_has_default_period. */
     int64_t once_per_ms;
-    /* Fields of version 0.9.0, which a file or a stored policy may still have;
-     * see hf_class_retired_field. */
-    struct {
-        int64_t hold_min_ms;
-        int64_t duplicate_window_ms;
-        /* A file has max_run under its old name. In stored policies and in the
-         * protocol, that limit is still called hold_max_ms. */
-        bool has_hold_max;
-    } retired;
     /* How many jobs may run at once under one key, or 0 if the class has no
      * slots. If the class has slots, a job does not lock KEY itself, but one of
      * KEY/slot-1, KEY/slot-2 and so on (api/key.h). */
@@ -128,15 +119,6 @@ const struct hf_class *hf_class_built_in(const char *name);
  * class `batch`, unless it sets once_per.
  */
 bool hf_class_has_default_period(const struct hf_class *class);
-
-/*
- * Return the name of a field of the class that is no longer obeyed, as a static
- * string, or NULL. Such a class grants nothing, because its jobs rely on that
- * field. hf_class_check_retired returns CONFIG for it, and names the remedy.
- */
-const char *hf_class_retired_field(const struct hf_class *class);
-enum hf_err hf_class_check_retired(const struct hf_class *class,
-                                   struct hf_error *error);
 
 /*
  * Return a hash of the rules that determine which keys a job of the class

@@ -59,9 +59,6 @@ enum hf_row_kind {
     HF_ROW_POLICY,
     HF_ROW_FORGOTTEN,
     HF_ROW_EXPECTED,
-    /* Only version 0.9.0 wrote these two, but its trails are still read. */
-    HF_ROW_KEPT,
-    HF_ROW_FREED,
 
     /* Facts about the trail, which have no key. */
     HF_ROW_WATCHING,   /* The trail begins. */

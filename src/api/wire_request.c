@@ -316,16 +316,6 @@ void hf_wire_methods(const struct hf_http_message *message,
                                  used ? ", " : "", hf_wire_rows[i].method);
 }
 
-/* Refuse a request of version 0.9.0 for a minimum hold, and say what to use. */
-static enum hf_wire_found refuse_minimum_hold(struct hf_error *error)
-{
-    (void)hf_error_set(
-        error, HF_ERR_USAGE,
-        "minimum holds (hold_min_ms, --hold-min) have been replaced by periods "
-        "(period_ms, --once-per); upgrade the client");
-    return HF_WIRE_BAD;
-}
-
 enum hf_wire_found hf_wire_read_request(const struct hf_http_message *message,
                                         struct hf_request *request,
                                         struct hf_error *error)
@@ -337,22 +327,12 @@ enum hf_wire_found hf_wire_read_request(const struct hf_http_message *message,
     char *name;
     size_t size;
 
-    if (hf_begins_with(message->path, ROOT "min-holds/"))
-        return refuse_minimum_hold(error);
-    if (strcmp(message->path, ROOT "expected") == 0) {
-        (void)hf_error_set(error, HF_ERR_USAGE,
-                           "this list has been replaced by " ROOT
-                           "jobs; upgrade the client");
-        return HF_WIRE_BAD;
-    }
     if (found != HF_WIRE_REQUEST)
         return found;
     row = &hf_wire_rows[kind];
     request->kind = kind;
     if (read_members(row, message, request, error))
-        return strstr(error->text, "\"hold_min_ms\"")
-                   ? refuse_minimum_hold(error)
-                   : HF_WIRE_BAD;
+        return HF_WIRE_BAD;
     name = path_member(row, request, &size);
     if (name && strlen(rest) >= size) {
         (void)hf_error_set(error, HF_ERR_USAGE,

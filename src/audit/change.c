@@ -35,9 +35,6 @@ static const struct {
     {"queued", HF_AUDIT_NOTHING, false},
     {"left", HF_AUDIT_NOTHING, false},
     {"wait-ended", HF_AUDIT_NOTHING, false},
-    /* Only version 0.9.0 wrote these two, but archives still contain them. */
-    {"kept", HF_AUDIT_NOTHING, false},
-    {"freed", HF_AUDIT_NOTHING, false},
     {"forced", HF_AUDIT_END, true},
     {"force-asked", HF_AUDIT_NOTHING, false},
     {"revoked", HF_AUDIT_NOTHING, false},

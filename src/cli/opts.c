@@ -316,17 +316,9 @@ static enum hf_err no_such_command(struct parser *parser, const char *typed)
     const char *between = parser->group ? " " : "";
     struct hf_spelling spelling;
     struct hf_opt_name word = {"", 0};
-    const struct hf_retired_command *retired = parser->tool->retired_commands;
     char name[128];
 
     snprintf(name, sizeof(name), "%s%s%.64s", group, between, typed);
-    for (; retired && retired->name; retired++) {
-        if (strcmp(retired->name, name) == 0)
-            return hf_error_set(parser->error, HF_ERR_USAGE,
-                                "\"%s\": replaced by \"%s %s\"", name,
-                                parser->tool->name, retired->successor);
-    }
-
     hf_spelling_begin(&spelling, typed);
     for (const struct hf_command *c = parser->tool->commands; c->name; c++) {
         if (!next_command_word(parser, c, &word))

@@ -221,13 +221,6 @@ struct hf_command {
     bool is_hidden;
 };
 
-/* A command that an earlier release had. Using it is an error that names the
- * successor. */
-struct hf_retired_command {
-    const char *name;      /* one or two words; NULL ends the list */
-    const char *successor; /* what to type instead, without the tool's name */
-};
-
 /* An exit status and its meaning, for the help and the manual. */
 struct hf_exit {
     int status;
@@ -246,7 +239,6 @@ struct hf_tool {
     const struct hf_opt *options;
     /* NULL if the tool has no subcommands */
     const struct hf_command *commands;
-    const struct hf_retired_command *retired_commands; /* may be NULL */
     bool ends_at_operand;
     /* How to complete operands, if the tool has no subcommands. */
     enum hf_opt_offer offer;

@@ -12,9 +12,7 @@ enum hf_err hf_class_review_read(struct hf_sys *sys, const char *folder,
                                  struct hf_class_reading *review,
                                  struct hf_error *error)
 {
-    enum hf_err err = hf_class_read(sys, folder, name, true, review, error);
-
-    return err ? err : hf_class_check_retired(&review->class, error);
+    return hf_class_read(sys, folder, name, true, review, error);
 }
 
 bool hf_class_review_field(size_t n, const char **name, const char **meaning)

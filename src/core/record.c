@@ -31,8 +31,7 @@ static const struct hf_field holder_fields[] = {
     HF_FIELD(struct hf_holder, since_steady_ms, I64, OPTIONAL),
     HF_JOB_RUN_FIELDS("", struct hf_holder, run.),
     HF_FIELD_AS("run_owner", struct hf_holder, run.owner, DECIMAL, OPTIONAL),
-    /* A hold that version 0.9.0 has granted has members that no longer exist.
-     */
+    /* During an upgrade, another release may write further members. */
     HF_FIELD_IGNORE_OTHERS,
 };
 

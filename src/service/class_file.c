@@ -387,23 +387,6 @@ static enum hf_err read_leaf(struct reader *reader, const char *group,
     return refuse_unknown_field(reader, group, node);
 }
 
-/*
- * If `name` is a retired field, mark the class and return true. That is not an
- * error here, because it must not keep an arbiter from serving other classes.
- */
-static bool note_retired(struct hf_class *class, const char *name)
-{
-    if (strcmp(name, "hold_min") == 0)
-        class->retired.hold_min_ms = 1;
-    else if (strcmp(name, "duplicate_window") == 0)
-        class->retired.duplicate_window_ms = 1;
-    else if (strcmp(name, "hold_max") == 0)
-        class->retired.has_hold_max = true;
-    else
-        return false;
-    return true;
-}
-
 /* Read a top-level member: a field, or a group of fields. */
 static enum hf_err read_member(struct reader *reader,
                                const struct hf_yaml_node *node)
@@ -412,8 +395,6 @@ static enum hf_err read_member(struct reader *reader,
     char group[17];
     size_t i;
 
-    if (note_retired(&reader->class, node->name))
-        return HF_ERR_OK;
     for (i = 0; i < FIELDS; i++) {
         if (group_of(&hf_class_fields[i], group) &&
             strcmp(group, node->name) == 0)

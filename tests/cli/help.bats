@@ -35,24 +35,3 @@ invocations() {
         done
     done
 }
-
-@test "a command or an option that was replaced names its successor" {
-    while IFS='|' read -r old successor; do
-        run $old
-        echo "$old: $output"
-        [ "$status" = 64 ]
-        [[ $output == *"replaced by $successor" ]]
-    done <<'END'
-lockctl held k --token=1|"lockctl is-holder"
-lockctl --json freezes|"lockctl ls --frozen"
-lockctl cluster status|"lockctl epoch show --check"
-lockctl jobs --failed|--check
-lockctl freeze t/ --why=x|--reason
-lockctl epoch advance --why x|--reason
-lockctl watch -c 1|-n
-lockctl ls --live -bc1|-n
-lockfence pg plan orders|"lockfence pg init --dry-run"
-lockaudit who --mark 1h=x|--label
-arbiter revoke web1|"lockctl host revoke"
-END
-}

@@ -39,7 +39,7 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
 @test "missing or wrong variables run nothing, and are named" {
     exits 78 'LOCKRUN_OPTIONS is not set' env SHELL=/usr/bin/lockrun lockrun -c 'touch ran'
     exits 78 'LOCKRUN_OPTIONS is not set' line ' ' 'touch ran'
-    for options in --clas=batch,x\ -Z "--note='a" '--class=batch --' --key batch --hold-min=1h; do
+    for options in --clas=batch,x\ -Z "--note='a" '--class=batch --' --key batch --no-fork; do
         exits 64 LOCKRUN_OPTIONS line "$options" 'touch ran'
     done
     LOCKRUN_SHELL=/usr/bin/lockrun exits 78 LOCKRUN_SHELL line --class=batch 'touch ran'
@@ -114,7 +114,7 @@ doctor_on_crontab() {
 0 3 * * * root nice /usr/bin/lockrun -- test -x renew && ./renew
 @daily    root lockrun -- dump > db
 0 3 * * * root dump | lockrun -- upload
-0 3 * * * root lockrun --cluster-cron -- job
+0 3 * * * root lockrun --once-per=day -- job
 0 3 * * * root cd /srv && lockrun -c 'a | b >c' >/dev/null 2>&1 || true
 0 3 * * * root command -v lockrun >/dev/null && lockrun -- mail x >>log%a | b
 0 3 * * * root grep lockrun log | mail root
@@ -141,7 +141,7 @@ SHELL=/nowhere/lockrun
 0 3 * * * root no-lockrun
 END
     cat found
-    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '1 2 3 4 5 10 12 13 16 20 22 26 29' ]
+    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '1 2 3 4 10 12 13 16 20 22 26 29' ]
     grep 'app:16: its command equals that of /etc/cron.d/app:15' found
     [[ $(cat found) != *secret* ]]
 }
@@ -155,7 +155,7 @@ LOCKRUN_OPTIONS=--class=batch --on-failure='touch $D/ran' --max-runn=2h
 0 3 * * * root two
 LOCKRUN_OPTIONS=--class=batch --once-per=fortnight
 0 3 * * * root three
-LOCKRUN_OPTIONS=--class=batch --hold-min=1h
+LOCKRUN_OPTIONS=--class=batch --no-fork
 0 3 * * * root four
 LOCKRUN_OPTIONS=--class=batch --store=$D/ran -c 'touch $D/ran'
 0 3 * * * root five

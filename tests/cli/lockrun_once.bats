@@ -169,7 +169,7 @@ print(sum(key.startswith(sys.argv[1].encode()) for key, in keys))' "holdfast/job
     [ "$(records t/bad/)" = 2 ]
 }
 
-@test "what cannot run once is refused, and the old options name their successor" {
+@test "what cannot run once is refused" {
     for period in 7m 2d 500ms 0 daily; do
         exits 64 'is not a period' "${L[@]}" --once-per=$period -- ./job
     done
@@ -177,17 +177,5 @@ print(sum(key.startswith(sys.argv[1].encode()) for key, in keys))' "holdfast/job
         exits 64 "${option%=*} allows several" "${L[@]}" --once-per=day $option -- ./job
     done
     exits 64 'needs a period' "${L[@]}" --class=batch --until-success -- ./job
-    exits 64 'replaced by --once-per' "${L[@]}" --hold-min=23h -- ./job
-    exits 64 'replaced by --once-per' "${L[@]}" --cluster-cron -- ./job
-    have_run
-}
-
-# bats test_tags=embedded:files
-@test "a class with an old field runs no job, and names once_per" {
-    for field in hold_min duplicate_window; do
-        echo "$field: 30s" >classes/batch.yaml
-        exits 78 "$field, which once_per has replaced" lockrun --class=batch -- ./job
-        exits 78 once_per lockctl class lint
-    done
     have_run
 }

@@ -184,20 +184,6 @@ stored_revocations() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --pri
     within 30 eval '(($(stored_revocations | grep -c cert:) == 3))'
 }
 
-@test "revocations pass to and from the document in which release 0.9.0 keeps them" {
-    local path=/holdfast/kv/holdfast/policy list
-    certificate stolen web1
-    serve one
-    first_epoch
-    list="\"revocations\":[{\"identity\":\"cert:web1\",\"by\":\"unix:0\",\"at_ms\":$(date +%s%3N)}]"
-    ctl put $path/part-00 "$(ctl get $path/part-00 --print-value-only | sed "s/}\$/,$list}/")"
-    ctl put $path/head '{"version":1,"by":"unix:0","at_ms":1,"what":""}'
-    within 30 gets 403 stolen /v1/locks
-    revoke web2
-    stored_revocations | grep cert:web1
-    stored part | grep 'cert:web1.*cert:web2'
-}
-
 @test "-w waits for a class while the arbiter cannot read the policy" {
     local path=/holdfast/kv/holdfast/policy waiter
     serve one

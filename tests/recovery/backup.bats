@@ -141,16 +141,6 @@ has_policy() {
     exits 69 'has been a server' s1 "lockctl cluster unpack $identity $place main s2"
 }
 
-@test "the list of members that version 0.9.0 wrote may be outdated" {
-    on s2 "sed '/ server:/d' /etc/holdfast/clusters.yaml >old.yaml; cat >>old.yaml" <<'END'
-  members:
-    gone: {client: "https://gone:2379", peer: "https://gone:2380", data: /var/lib/holdfast-etcd, ssh: root@gone}
-    s2: {client: "https://s2:2379", peer: "https://s2:2380", data: /var/lib/holdfast-etcd}
-END
-    on s2 'HOLDFAST_CLUSTERS=old.yaml lockctl cluster snapshot --json' | grep '"servers":"s.,s.,s."'
-    exits 75 'is running' s2 'HOLDFAST_CLUSTERS=old.yaml lockctl cluster restore --dry-run'
-}
-
 @test "a revocation is only in the backup of s2, and the last epoch is in no backup" {
     on s1 'lockctl host revoke thief'
     on s2 'systemctl start holdfast-snapshot'

@@ -167,30 +167,6 @@ describe_server(const char *name, bool is_local,
     };
 }
 
-/* In version 0.9.0, `arbiter join` wrote a list of members instead of the
- * setting `server`. If the members are such a list, and nobody has adapted it,
- * returns the name of the local one. Otherwise returns NULL. */
-static const char *find_listed_server(const struct cluster_config *config)
-{
-    const char *local = NULL;
-
-    for (size_t i = 0; i < config->member_count; i++) {
-        const struct cluster_config_member *listed = &config->members[i];
-        struct cluster_config_server texts;
-        struct cluster_config_member joined =
-            describe_server(listed->name, false, &texts);
-
-        if (strcmp(listed->client, joined.client) != 0 ||
-            strcmp(listed->peer, joined.peer) != 0 ||
-            strcmp(listed->data, joined.data) != 0 ||
-            (listed->ssh && strcmp(listed->ssh, joined.ssh) != 0))
-            return NULL;
-        if (!listed->ssh)
-            local = listed->name;
-    }
-    return local;
-}
-
 static enum hf_err read_server_or_members(struct cluster_config *config,
                                           const struct hf_yaml_node *map,
                                           struct hf_error *error)
@@ -204,7 +180,6 @@ static enum hf_err read_server_or_members(struct cluster_config *config,
     if (members) {
         if (read_members(config, members, error))
             return error->code;
-        config->server = find_listed_server(config);
     } else if (cluster_config_choose(config, &config->server, 1, error)) {
         return hf_yaml_error(&config->yaml, hf_yaml_find(map, "server")->mark,
                              error, "server takes the name of this machine");

@@ -61,7 +61,6 @@ struct lock {
     char class_name[64];
     char key[128];
     char store[128];
-    bool has_retired_option;
 };
 
 /* If the current word is the option `name`, copies its value. */
@@ -84,12 +83,10 @@ static void read_option(struct shell_scan *scan, const char *name, char *value,
 static struct lock read_lock(const char *options)
 {
     struct shell_scan scan = {.rest = options};
-    struct lock lock = {.has_retired_option = false};
+    struct lock lock = {.key = ""};
 
     while (shell_scan_next(&scan) && scan.kind != SHELL_SEPARATOR &&
            !shell_scan_is(&scan, "--")) {
-        lock.has_retired_option |= shell_scan_is(&scan, "--cluster-cron") ||
-                                   hf_begins_with(scan.text, "--hold-min");
         read_option(&scan, "--class", lock.class_name, sizeof(lock.class_name));
         read_option(&scan, "--key", lock.key, sizeof(lock.key));
         read_option(&scan, "--store", lock.store, sizeof(lock.store));
@@ -235,10 +232,6 @@ static void check_line(void *context, const struct crontab_line *line)
          "without a lock",
          "set SHELL to the full path of lockrun, and name any other shell in "
          "LOCKRUN_SHELL; or move the line above those variables"},
-        {calls && read_lock(scan.rest).has_retired_option,
-         "--cluster-cron and --hold-min no longer exist, so the line does not "
-         "run",
-         "use --once-per"},
     };
 
     search->count += calls || is_whole;

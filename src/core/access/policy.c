@@ -225,12 +225,9 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
 {
     const char *name = op->request->class_name;
     const struct hf_class *class = hf_policy_find_class(op->core, name);
-    struct hf_error error;
 
     if (!class)
         hf_op_fail(op, HF_ERR_CONFIG, "unknown class \"%.64s\"", name);
-    else if (hf_class_check_retired(class, &error))
-        hf_op_fail_with(op, &error);
     else if (hf_class_has_quota(class) && !op->core->options.in_arbiter)
         hf_op_fail(op, HF_ERR_CONFIG,
                    "class %s has a quota, which only an arbiter enforces; use "

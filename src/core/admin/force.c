@@ -35,7 +35,7 @@ static const struct hf_field fields[] = {
     MEMBER("program", hold.who.program, TEXT, OPTIONAL),
     MEMBER("note", hold.who.note, TEXT, OPTIONAL),
     MEMBER("since_wall_ms", hold.who.since_wall_ms, I64, OPTIONAL),
-    /* Version 0.9.0 wrote a member that no longer exists. */
+    /* During an upgrade, another release may write further members. */
     HF_FIELD_IGNORE_OTHERS,
 };
 

@@ -45,7 +45,7 @@ struct hf_sqlite_session {
         uint64_t cgroup_parent_ino;
         int64_t left_wall_ms; /* the two members of struct hf_lease_left */
         int64_t left_status;
-        uint64_t unused; /* keeps the layout of version 0.9.0 */
+        uint64_t unused; /* keeps the layout of version 0.10.0 */
         uint64_t sum;    /* the checksum of the members above and of `cgroup` */
     } job;
     uint8_t unused[56];
