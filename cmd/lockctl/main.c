@@ -2,7 +2,7 @@
 /*
  * The main function of lockctl: parses the command line, runs one command and
  * writes its output. Most commands print nothing to standard output if they
- * fail. Among the exceptions are `acquire`, and an `ls` that fails in the
+ * fail. Among the exceptions is an `ls` that fails in the
  * middle of a very long list.
  */
 #include "cmd/lockctl/main.h"
@@ -17,7 +17,6 @@
 #include "cli/time_range.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/acquire.h"
 #include "cmd/lockctl/options.h"
 
 /* The size limit for a command's output. It is enough for a million typical
@@ -127,8 +126,6 @@ int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
         status = lockctl_fail(&error);
     else
         status = run(&ctl);
-    if (status && ctl.opts.command && ctl.opts.command->id == LOCKCTL_ACQUIRE)
-        acquire_failed(&ctl, status);
     if (!lockctl_flush(&ctl) && status == 0)
         status = hf_err_status(HF_ERR_UNAVAILABLE);
     lockctl_close(&ctl);

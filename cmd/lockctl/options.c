@@ -24,39 +24,6 @@ static const struct hf_opt common_options[] = {
 };
 
 /* clang-format off */
-static const struct hf_opt acquire_options[] = {
-    OPT(pid, NUMBER, .names = "pid", .argument = "PID", .least = 1,
-        .most = INT32_MAX,
-        .summary = "Hold the key for this process, such as $$. Required.",
-        .help = "Hold the key for the process PID; in a shell script, use "
-                "$$. Required.")
-    OPT(wait, TEXT, .names = "wait", .letters = "w", .argument = "TIME",
-        .summary = "Wait up to TIME for the key, or forever.",
-        .help = "Wait for the key, but no longer than TIME, which may be the "
-                "word forever. By default the lock's class decides whether "
-                "to wait; the built-in classes do not wait.")
-    OPT(is_shared, FLAG, .names = "shared", .letters = "s",
-        .summary = "Share the key with other jobs that use -s.",
-        .help = "Share the key with other jobs that use -s.")
-    OPT(slots, TEXT, .names = "slots", .argument = "N",
-        .help = "Let up to N jobs hold the key at the same time, each in a "
-                "slot of its own.")
-    OPT(is_one_per_host, FLAG, .names = "one-per-host",
-        .help = "If the key has slots, take no slot while another job on "
-                "this host holds one.")
-    OPT(class_name, TEXT, .names = "class", .argument = "NAME",
-        .offer = HF_OFFER_CLASS,
-        .help = "The class of the lock, which is a named set of rules. The "
-                "default is the class named default.")
-    OPT(ttl, TEXT, .names = "ttl", .argument = "TIME",
-        .help = "How long the lease of the lock stays valid if it is not "
-                "renewed.")
-    OPT(note, TEXT, .names = "note", .argument = "TEXT",
-        .help = "A note that is shown to others who find the key taken. The "
-                "default note names the process.")
-    HF_OPT_END,
-};
-
 static const struct hf_opt is_holder_options[] = {
     OPT(token, TEXT, .names = "token", .argument = "TOKEN", .excludes = "whose",
         .summary = "Ask about this token instead of this host.",
@@ -520,8 +487,7 @@ static const struct hf_command commands[] = {
      .operands_least = least,                                                  \
      .operands_most = most,                                                    \
      .offer = HF_OFFER_##offer_,                                               \
-     .is_hidden = LOCKCTL_##id_ == LOCKCTL_COMPLETE ||                         \
-                  LOCKCTL_##id_ == LOCKCTL_KEEPER},
+     .is_hidden = LOCKCTL_##id_ == LOCKCTL_COMPLETE},
 #include "cmd/lockctl/commands.def"
 #undef LOCKCTL_COMMAND
     {.name = NULL},
@@ -544,7 +510,7 @@ static const struct hf_exit exits[] = {
         "something to report. For report risk: a waiver is overdue. For "
         "doctor: a check gave a warning."},
     {2, "For is-holder: the answer is unknown. For doctor: a check failed."},
-    {75, "Nothing was changed. For acquire: the key is taken. For release: "
+    {75, "Nothing was changed. For release: "
          "the job is still running. For cluster restore: the cluster is "
          "still running."},
     {0, NULL},

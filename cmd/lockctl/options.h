@@ -15,16 +15,6 @@ struct lockctl_options {
     const char *session;
     const char *key;
     const char *digits;
-    struct hf_opt_number pid;
-    /* `lockctl acquire` does not check the members `wait` through `is_shared`.
-     * It passes them on to lockrun, which checks them. */
-    const char *wait;
-    const char *class_name;
-    const char *ttl;
-    const char *note;
-    const char *slots;
-    bool is_one_per_host;
-    bool is_shared;
     const char *name; /* a host name, or a pattern of host names */
     const char *group;
     const char *until;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests --slots, --once-per and `lockctl acquire` through an arbiter.
+# Tests --slots and --once-per through an arbiter.
 load ../cli/kinds
 
 setup() {
@@ -13,7 +13,6 @@ teardown() { lockrun_teardown; }
 @test "a crowd never uses a slot or a host twice, and its history is right" { slots_in_a_crowd; }
 @test "a job that waits for its host delays no other host" { one_per_host; }
 @test "one of several hosts runs a cron job, also if another is late" { one_run_for_each_tick; }
-@test "an acquired key is free after release, or when the script is killed" { acquire_and_release; }
 
 @test "a waiter for a slot survives a restart of the arbiter" {
     wants a one --slots 1

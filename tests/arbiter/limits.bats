@@ -58,7 +58,6 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     arbiter_start
     lockctl freeze t/n/k --until=1h --reason=repair
     exits 87 repair lockrun --key=t/n/k --slots=2 -- true
-    exits 87 repair lockctl acquire --pid=$$ t/n/k
     lockrun --key=t/n/k --slots=2 -w 10m -- true 3>&- &
     pids+=($!)
     within 60 has_waiters t/n/k/next-slot 1

@@ -515,16 +515,6 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     lockctl jobs --check
 }
 
-@test "a script with lockctl acquire is no success" {
-    begin
-    exits 1 '' lockrun --key=t/n/job -- false
-    exits 3 '' sh -c 'lockctl acquire t/n/job --pid=$$ >/dev/null 2>&1 && exit 3'
-    within 20 prints ' released ' lockctl history t/n/job
-    exits 1 'its last run failed (exit 1)' lockctl jobs --check
-    lockctl forget t/n/job
-    lockctl jobs --check
-}
-
 @test "a good run while the clock was ahead hides no later failure" {
     cluster c
     LD_PRELOAD=$shim SHIM_AHEAD=3600 SHIM_WHILE=$D/ahead serve

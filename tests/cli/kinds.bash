@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The scenarios of --slots, --once-per and `lockctl acquire` that must work on every
-# store.
+# The scenarios of --slots and --once-per that must work on every store.
 . "${BASH_SOURCE[0]%/*}/lockrun.bash"
 . "${BASH_SOURCE[0]%/*}/cron.bash"
 
@@ -105,26 +104,4 @@ one_run_for_each_tick() {
     "${L[@]}" --once-per=2s touch first
     next_tick() { "${L[@]}" --once-per=2s touch next && [ -e next ]; }
     within 60 next_tick
-}
-
-# script LINE [OPTION...]: start a shell that runs LINE, acquires t/n/k, and keeps running.
-# Its pid is in $script.
-script() {
-    sh -c "$1"'
-        lock=$(lockctl acquire t/n/k --pid=$$ "$@") || exit
-        echo "$lock" >lock
-        while :; do sleep 0.05; done' script "${@:2}" 2>err 3>&- &
-    script=$!
-    pids+=("$script")
-}
-
-acquire_and_release() {
-    exits 0 'needs no lock' sh -ec "$(recipe holdfast-recipes.7 'lockctl acquire'); lockrun -n --key deploy true"
-    [[ ${lines[0]} == 'deploying with token '[1-9]* ]]
-    script :
-    within 60 test -s lock
-    exits 75 "for pid $script (sh)" "${L[@]}" -n true
-    (. ./lock && lockfence held)
-    kill -9 "$script"
-    within 30 is_free
 }

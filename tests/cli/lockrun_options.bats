@@ -91,10 +91,8 @@ refused() {
 }
 
 @test "a hidden option cannot be abbreviated, and no message names it" {
-    refused '--idempotent: an option of the older lockrun' --i -- true
-    refused '--internal: no such option' --internal -- true
-    [[ $output != *keeper* ]]
     refused '--dum: no such option' --dum=mdoc
+    [[ $output != *dump* ]]
 }
 
 @test "flock's ways to lock something else are refused, and the message names alternatives" {

@@ -387,7 +387,9 @@ posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or 
     touch {1..5}.log
     recipe holdfast-recipes.7 '--slots' | is_silent
     ls {1..5}.log.gz
-    recipe holdfast-recipes.7 'lockctl acquire' | mails 0 'deploying with token *needs no lock'
+    recipe holdfast-recipes.7 '--locked' >deploy
+    chmod +x deploy
+    mails 0 'deploying the shop with token [1-9]*' <<<"$D/deploy 'the shop'"
 }
 
 @test "holdfast-class(5): the class file is valid" {

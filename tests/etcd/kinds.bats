@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests --slots, --once-per and `lockctl acquire` on a real etcd.
+# Tests --slots and --once-per on a real etcd.
 load ../arbiter/arbiter
 load ../cli/kinds
 load etcd
@@ -29,4 +29,3 @@ teardown() {
 @test "a crowd never uses a slot or a host twice, and its history is right" { slots_in_a_crowd; }
 @test "a job that waits for its host delays no other host" { one_per_host; }
 @test "one of several hosts runs a cron job, also if another is late" { one_run_for_each_tick; }
-@test "an acquired key is free after release, or when the script is killed" { acquire_and_release; }

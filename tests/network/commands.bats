@@ -33,8 +33,7 @@ lockctl report all||0|
 lockctl watch|-n 1 t/n/tick|0|t/n/tick
 lockctl ls --live|--batch --count=1|0|t/n/job
 lockctl shell|<<<ls|0|t/n/job
-lockctl acquire|t/n/script --pid $(cat script.pid)|0|
-lockctl release|t/n/loose --token $(. ./loose.env; echo $LOCK_TOKEN)|0|t/n/loose
+lockctl release|t/n/job --token $(cat job.token)|77|force-release
 lockctl force-release|t/n/job --token $(cat job.token) --reason test|0|approve
 lockctl approve|$(cat request) --key t/n/stuck --digits $(tail -c 7 stuck.token)|0|t/n/stuck
 lockctl requests||0|
@@ -95,13 +94,11 @@ prepare() {
     serve --config=arbiter.yaml
     pg_fresh
     holds job
-    echo "$started" >script.pid
     HOLDFAST_STORE=unix:$socket lockfence pg bump t/n/job
     holds stuck
     lockctl --store="unix:$socket" force-release t/n/stuck --token "$(cat stuck.token)" \
         --reason test --json | member id >request
     lockctl --store="unix:$socket" freeze t/warm/ --until 1h --reason test
-    "${IN[@]}" lockctl acquire t/n/loose --pid "$(cat script.pid)" >loose.env 2>loose.out 3>&-
     starts tick sh -c "while lockrun --store=unix:$socket --key=t/n/tick -- sleep 0.3; do :; done"
 }
 

@@ -129,7 +129,7 @@ static void commands_come_first(void **state)
     (void)state;
     offers("", "",
            "help exit quit ls show is-holder watch jobs history forget "
-           "report acquire release force-release approve requests freeze thaw "
+           "report release force-release approve requests freeze thaw "
            "quota class policy config doctor login logout shell "
            "join-token "
            "host epoch cluster ",

@@ -71,7 +71,9 @@ static void add_children(struct process_tree *tree, uint32_t pid)
     }
 }
 
-bool process_has_session(uint32_t pid, const char *session)
+/* Whether the process was started with this LOCK_SESSION in its environment.
+ * Returns false if we may not read its environment. */
+static bool process_has_session(uint32_t pid, const char *session)
 {
     char wanted[128];
     char path[64];

@@ -41,8 +41,5 @@ struct process_tree {
  */
 void process_tree_read(const struct hf_hold_info *info,
                        struct process_tree *tree);
-/* Whether the process was started with this LOCK_SESSION in its environment.
- * Returns false if we may not read its environment. */
-bool process_has_session(uint32_t pid, const char *session);
 
 #endif

@@ -3,8 +3,7 @@
  * `lockctl release KEY --token TOKEN` ends exactly the hold with that token. It
  * refuses if the kernel reports that the job is alive, because a running job
  * must not lose its lock. The store checks the token again when it commits the
- * release. A hold made by `lockctl acquire` is released even though its job is
- * alive; see release_through_keeper.
+ * release.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -14,8 +13,6 @@
 #include "cli/phrase.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/acquire.h"
-#include "cmd/lockctl/locks/acquire_keeper.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
@@ -41,9 +38,6 @@ struct releasing {
     const struct hf_hold_info *hold; /* the hold with this token, or NULL */
     /* A hold of the same key with another token, or NULL. */
     const struct hf_hold_info *other;
-    /* Several shared holds have this token, and LOCK_SESSION selects none of
-     * them. */
-    bool is_ambiguous;
 };
 
 static void find_holds(struct releasing *releasing)
@@ -60,12 +54,9 @@ static void find_holds(struct releasing *releasing)
             releasing->other = info;
             continue;
         }
-        releasing->is_ambiguous = releasing->hold != NULL;
         releasing->hold = info;
-        if (session && strcmp(session, info->who.session) == 0) {
-            releasing->is_ambiguous = false;
+        if (session && strcmp(session, info->who.session) == 0)
             return;
-        }
     }
 }
 
@@ -242,46 +233,11 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
     return HF_ERR_OK;
 }
 
-/*
- * Releases a hold that `lockctl acquire` has made. Such a hold belongs to a
- * lockrun in the background, whose job is a placeholder process, the keeper
- * (acquire.h). We end the keeper so that lockrun releases the key, and then
- * check that the hold is gone.
- */
-static int release_through_keeper(struct releasing *releasing, pid_t keeper)
-{
-    struct hf_request *after = &releasing->release;
-    struct hf_error error;
-
-    if (releasing->is_ambiguous)
-        return lockctl_failf(
-            HF_ERR_USAGE, "several shared holds have this token: nothing was "
-                          "changed; set LOCK_SESSION as acquire printed it");
-    if (releasing->ctl->options.is_dry_run)
-        return report_outcome(releasing, WOULD_RELEASE);
-    after->kind = HF_REQUEST_SHOW;
-    memcpy(after->key, releasing->show.key, sizeof(after->key));
-    if (keeper_end(keeper, releasing->hold, &error) ||
-        lockctl_call(releasing->ctl, after, &error))
-        return lockctl_fail(&error);
-    for (size_t i = 0; i < after->out.records.info_count; i++) {
-        if (!hf_is_hold(&after->out.records.infos[i]) ||
-            strcmp(after->out.records.infos[i].who.session,
-                   releasing->hold->who.session) != 0)
-            continue;
-        return lockctl_failf(
-            HF_ERR_UNAVAILABLE,
-            "could not release the key; it is free when its lease expires");
-    }
-    return report_outcome(releasing, RELEASED);
-}
-
 static int check_and_release(struct releasing *releasing)
 {
     struct lockctl *ctl = releasing->ctl;
     bool is_dry_run = ctl->options.is_dry_run;
     enum outcome outcome = WOULD_RELEASE;
-    pid_t keeper;
     struct hf_error error;
 
     if (lockctl_open(ctl, is_dry_run, &error) ||
@@ -292,9 +248,6 @@ static int check_and_release(struct releasing *releasing)
     find_holds(releasing);
     if (!releasing->hold)
         return report_outcome(releasing, NOT_HELD);
-    keeper = keeper_find(releasing->hold);
-    if (keeper)
-        return release_through_keeper(releasing, keeper);
     if (releasing->hold->lease_known &&
         releasing->hold->proof == HF_PROOF_LIVES)
         return report_outcome(releasing, ALIVE);

@@ -158,8 +158,7 @@ static void conclude(struct fsm *fsm)
 {
     enum hf_ending ending = decide_outcome(fsm);
 
-    if (fsm->outcome.status || !fsm->options->is_for_keeper)
-        fsm_set_result(fsm, ending);
+    fsm_set_result(fsm, ending);
     fsm_emit(fsm, ACTION_REPORT_OUTCOME);
     /* The key is never released while a process of the job is left. */
     if (fsm->outcome.job.has_survivors) {

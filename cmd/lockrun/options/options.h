@@ -57,7 +57,6 @@ struct lockrun_options {
     struct hf_opt_number json_fd;
     bool is_verbose;
     bool is_dry_run;
-    bool is_for_keeper;
     struct hf_opt_number explained;
 
     /* ---- derived by options_read ---- */
