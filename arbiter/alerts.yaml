@@ -44,7 +44,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: '{{ $labels.instance }} keeps turning clients away.'
-      description: Find the crowd with lockctl ls --live, or add an arbiter.
+      description: Find the crowd with lockctl ls --sort=waiting, or add an arbiter.
   - alert: HoldfastErrors
     expr: |
       sum without (code) (rate(holdfast_requests_total{request=~"acquire|renew|release",code=~"5.."}[5m]))

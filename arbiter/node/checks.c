@@ -97,8 +97,8 @@ static void check_load(const struct arbiter_node *node,
     enum hf_err err = health_check_load(node, &why);
 
     hf_health_add(health, "load", "", err ? HF_CHECK_CRITICAL : HF_CHECK_OK,
-                  "lockctl ls --live shows which jobs take the most locks",
-                  "%s", err ? why.text : "normal");
+                  "lockctl ls shows which jobs take the most locks", "%s",
+                  err ? why.text : "normal");
 }
 
 /* ---- what may stop the service later ------------------------------------- */

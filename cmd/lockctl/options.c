@@ -447,23 +447,6 @@ static const struct hf_opt ls_options[] = {
         .help = "List what is frozen, by whom, why and until when, instead "
                 "of the holders. The list has all freezes that have not "
                 "ended, and takes no PREFIX.")
-    OPT(is_live, FLAG, .names = "live", .excludes = "view",
-        .summary = "Keep the list up to date on the screen, like top.",
-        .help = "Show the list on the full screen and keep it up to date, "
-                "like top(1). Press q to quit, s to change the sort order, "
-                "the arrow keys (or j and k) to scroll, and space to refresh "
-                "at once.")
-    OPT(is_batch, FLAG, .names = "batch", .letters = "b",
-        .help = "With --live, print the list again and again as plain text, "
-                "instead of using the full screen.")
-    OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N",
-        .least = 1, .most = INT64_MAX,
-        .help = "With --live and --batch, exit after printing the list N "
-                "times.")
-    OPT(every, SPAN, .names = "every", .letters = "d", .argument = "TIME",
-        .least = 100000000, .most = INT64_C(3600000000000),
-        .help = "With --live, refresh the list every TIME, from 100ms to 1h; "
-                "the default is 1s.")
     OPT(sort, WORD, .names = "sort", .letters = "s", .argument = "ORDER",
         .words = list_order_names,
         .summary = "Sort by key, age, waiting or lease.",

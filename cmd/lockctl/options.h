@@ -33,8 +33,6 @@ struct lockctl_options {
     bool is_yes;
     bool is_now;
     bool is_unwitnessed;
-    bool is_batch;
-    bool is_live;
     bool lists_waiters;
     bool lists_freezes;
     bool is_all;
@@ -45,7 +43,6 @@ struct lockctl_options {
     bool counts_waiters;
     struct hf_opt_number count;
     struct hf_opt_number keys;
-    struct hf_opt_span every;
     const char *since;
     struct hf_opt_word sort;
 };

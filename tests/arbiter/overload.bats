@@ -107,7 +107,7 @@ idle_end() {
     grants() { lockctl --json "$@" | grep -o '"session":"[0-9a-f]*"' | sort -u | wc -l; }
     [ "$(grants ls)" = 1100 ]
     [ "$(grants show a/b/shared)" = 550 ]
-    lockctl ls --live --batch --count=1 >/dev/null
+    lockctl ls --sort=age >/dev/null
     lockaudit who a/b/k99 --at now
     run lockctl epoch advance --reason=test --dry-run
     [[ $output == *'ends 1100 holds'* ]]

@@ -80,7 +80,7 @@ END
     {
         lockrun -n --key t/n/k -- true || :
         lockrun -n --key t/n/k --json -- true || :
-        for words in ls 'show t/n/k' 'ls --waiting' 'ls --live --batch --count=1'; do
+        for words in ls 'show t/n/k' 'ls --waiting' 'ls --sort=age'; do
             lockctl $words
             lockctl $words --json
         done

@@ -271,7 +271,7 @@ END
     with_users <<'END'
 find /var/tmp /var/lib /dev/shm /run >before
 COLUMNS=60 lockctl ls | grep '^t/k  live .* nobody '
-lockctl ls --live --batch --count=1 | grep ' 1 held'
+lockctl ls --sort=age | grep '^t/k '
 lockctl show t/k | grep '^why  *held by another user'
 lockctl show t/k | grep 'nobody holds a separate lock of this name'
 lockctl show t/k --json | grep '"other_users":.{"key":"t/k".*"uid":65534'

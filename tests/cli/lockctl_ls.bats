@@ -200,7 +200,7 @@ teardown() { lockctl_teardown; }
 }
 
 @test "a store that does not exist is reported as such" {
-    for words in ls 'show k' 'ls --waiting k' 'ls --json' 'ls --live --batch --count=1'; do
+    for words in ls 'show k' 'ls --waiting k' 'ls --json' 'ls --sort=age'; do
         # shellcheck disable=SC2086
         HOLDFAST_STORE=$D/typo run lockctl $words
         [ "$status" = 0 ]
@@ -213,4 +213,15 @@ teardown() { lockctl_teardown; }
     lockrun --key t/n/k -- true
     run lockctl ls
     [[ $output != *'no store'* ]]
+}
+
+@test "ls --sort orders the list, but not a queue" {
+    holds a t/n/z
+    holds b t/n/a
+    waits c t/n/z
+    run lockctl ls --sort=waiting
+    [ "${#lines[@]}" = 3 ]
+    [[ ${lines[1]} == t/n/z\ * && ${lines[2]} == t/n/a\ * ]]
+    run lockctl ls --waiting --sort=age
+    [ "$status" = 64 ]
 }

@@ -85,17 +85,6 @@ needs_editor() {
     [[ $(screen) != *'no such command'* ]]
 }
 
-@test "top uses the whole terminal, and the prompt comes back afterwards" {
-    holds a t/n/k
-    prompt
-    types 'ls --live' Enter
-    shows 'q quit'
-    types q
-    shows_not 'q quit'
-    types 'ls --waiting --json' Enter
-    shows '"waiters":[]'
-}
-
 # bats test_tags=dynamic:editor
 @test "commands, options, keys and classes are completed" {
     needs_editor

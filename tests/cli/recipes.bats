@@ -409,6 +409,7 @@ posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or 
     holds a backup
     waits b backup
     recipe lockctl.1 'lockctl ls' | mails 0 '*local/default/backup*'
+    recipe lockctl.1 'ls --sort' | mails 0 '*local/default/backup*'
     recipe lockctl.1 'show backup' | mails 0 '*why *held*'
     recipe lockctl.1 'ls --waiting backup' | mails 0 "*$started*"
     recipe lockctl.1 '--since 7d' | mails 0 '*ok*'
@@ -420,8 +421,6 @@ posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or 
 
 @test "lockctl(1): the commands that watch work as printed" {
     a_store
-    behind top.out "$(recipe lockctl.1 'ls --live --batch')"
-    within 20 test -s holds.log
     behind changes "$(recipe lockctl.1 'watch --json team')"
     sees_a_job() { lockrun --key=team/prod/x true && grep -q team/prod/x changes; }
     within 20 sees_a_job

@@ -31,7 +31,6 @@ lockctl report contention||0|
 lockctl report per-record||0|
 lockctl report all||0|
 lockctl watch|-n 1 t/n/tick|0|t/n/tick
-lockctl ls --live|--batch --count=1|0|t/n/job
 lockctl shell|<<<ls|0|t/n/job
 lockctl release|t/n/job --token $(cat job.token)|77|force-release
 lockctl force-release|t/n/job --token $(cat job.token) --reason test|0|approve

@@ -149,18 +149,6 @@ void list_json_items(struct hf_json *json, const struct list *list)
     }
 }
 
-void list_json(struct lockctl *ctl, const struct list *list)
-{
-    struct hf_json json;
-
-    lockctl_begin_json(ctl, &json);
-    hf_json_array(&json, "holds");
-    list_json_items(&json, list);
-    hf_json_array_end(&json);
-    hf_json_bool(&json, "more", list->request.out.records.more);
-    hf_json_end_line(&json);
-}
-
 void list_text(struct lockctl *ctl, const struct list *list, size_t width)
 {
     struct table_column shown[sizeof(columns) / sizeof(columns[0])];
@@ -204,14 +192,13 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
 
     begin_list(prefix, list);
     /*
-     * Read all pages only for `lockctl ls` without --live, which must show the
-     * complete list. For `ls --live` and the other commands, read only the
+     * Read all pages only for `lockctl ls`, which must show the
+     * complete list. For the other commands, read only the
      * first page. They either must be quick, or use the list only to suggest or
      * complete names.
      */
-    list->request.in.list.all = ctl->opts.command &&
-                                ctl->opts.command->id == LOCKCTL_LS &&
-                                !ctl->options.is_live;
+    list->request.in.list.all =
+        ctl->opts.command && ctl->opts.command->id == LOCKCTL_LS;
     err = lockctl_call(ctl, &list->request, error);
     if (!err)
         err = sort_into_lines(list, error);

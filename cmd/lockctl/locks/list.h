@@ -39,7 +39,7 @@ extern const char *const list_order_names[];
 
 /*
  * Reads the keys that start with `prefix` from the open store, sorted by key.
- * For `lockctl ls` without --live, all pages are read. Otherwise only the first
+ * For `lockctl ls`, all pages are read. Otherwise only the first
  * page is read. After a success, call list_clear. Errors: NOMEM, and those of
  * lockctl_call.
  */
@@ -84,10 +84,7 @@ int list_compare(const void *a, const void *b);
 /* Appends the list to ctl->out as a table that is fitted to `width` characters,
  * or has no limit if `width` is 0. A failure is recorded in ctl->out. */
 void list_text(struct lockctl *ctl, const struct list *list, size_t width);
-/* Appends the list to ctl->out as one JSON document. */
-void list_json(struct lockctl *ctl, const struct list *list);
-/* Adds only the items of the array "holds" that list_json prints. This is for
- * printing a long list in parts. */
+/* Adds the lines to the open JSON array "holds". */
 void list_json_items(struct hf_json *json, const struct list *list);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl ls [PREFIX]` lists the keys that are held, and how many jobs wait
- * for each. This file also hands --waiting to queue.c, and --live to live.c.
+ * for each. This file also hands --waiting to queue.c.
  */
 #include <unistd.h>
 
@@ -10,7 +10,6 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/locks/live.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/locks/queue.h"
 #include "cmd/lockctl/main.h"
@@ -118,29 +117,16 @@ static int list_holds(struct lockctl *ctl, const char *prefix)
     return 0;
 }
 
-/* Returns what is wrong with this combination of options, or NULL. */
-static const char *find_conflict(const struct lockctl_options *options)
-{
-    if (!options->is_live && (options->is_batch || options->every.is_given ||
-                              options->count.is_given))
-        return "--batch, --count and --every need --live";
-    if (options->is_live && !options->is_batch &&
-        (options->is_json || options->count.is_given))
-        return "with --live, --json and --count need --batch";
-    if (options->lists_waiters && options->sort.is_given)
-        return "--waiting lists each queue in its own order: leave out --sort";
-    return NULL;
-}
-
 int lockctl_ls(struct lockctl *ctl)
 {
     const char *operand = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
-    const char *conflict = find_conflict(&ctl->options);
     char prefix[HF_KEY_SIZE];
     struct hf_error error;
 
-    if (conflict)
-        return lockctl_failf(HF_ERR_USAGE, "%s", conflict);
+    if (ctl->options.lists_waiters && ctl->options.sort.is_given)
+        return lockctl_failf(
+            HF_ERR_USAGE,
+            "--waiting lists each queue in its own order: leave out --sort");
     if (ctl->options.lists_freezes && (*operand || ctl->options.sort.is_given))
         return lockctl_failf(
             HF_ERR_USAGE,
@@ -152,7 +138,5 @@ int lockctl_ls(struct lockctl *ctl)
     if (operand_prefix(ctl, operand, prefix, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);
-    if (ctl->options.is_live)
-        return live_show(ctl, prefix);
     return list_holds(ctl, prefix);
 }
