@@ -100,6 +100,12 @@ void hf_run_derive(struct hf_run *run)
                              run->steps[HF_RUN_GRANTED].earliest_ms,
                              run->steps[HF_RUN_ENDED].time_ms};
 
+    /* A revoked holder releases its key or lets it expire, but the operators
+     * are the cause. */
+    if (run->force.approved_by[0] &&
+        (run->ended_by == HF_WHY_RELEASED ||
+         run->ended_by == HF_WHY_HANDED_ON || run->ended_by == HF_WHY_EXPIRED))
+        run->ended_by = HF_WHY_FORCED;
     run->state = (int)state_of(run);
     run->first_ms = run->who.since_wall_ms;
     for (size_t i = 0; i < sizeof(times) / sizeof(*times); i++) {

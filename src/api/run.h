@@ -74,7 +74,8 @@ struct hf_run {
 /* The members of a run as JSON, which are also the columns of the table. */
 extern const struct hf_field hf_run_fields[];
 
-/* Compute `state` and `first_ms` from the other members. */
+/* Compute `state` and `first_ms` from the other members. If operators have
+ * revoked a run that has ended, also set `ended_by` to HF_WHY_FORCED. */
 void hf_run_derive(struct hf_run *run);
 
 /*

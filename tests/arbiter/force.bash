@@ -88,6 +88,7 @@ two_terminals() {
     grep -F 'revoked by alice and bob: hangs on NFS' "$D/job"
     lockrun -n --key=$key -- true
     types alice "lockctl history $key" 'alice and bob: hangs on NFS'
+    exits 0 '"ended_by":"forced"' answers 200 GET "/v1/trail?prefix=$key&runs=true"
     screen alice
     screen bob
 }

@@ -103,6 +103,14 @@ on_a_store() {
     at 07:30 1 nobody
 }
 
+@test "a revoked hold counts as forced, however its holder lets go" {
+    for end in 'released 1' 'ended 1' 'handed-over 2'; do
+        story '01:00 watching' '01:10 granted 1' '01:20 revoked 1 asked_by=a approved_by=b' \
+            "01:30 $end"
+        gives 0 '"end":"forced"' who t/n/k --json --at '2020-06-01 01:10'
+    done
+}
+
 @test "who also finds the holders of a key's slots" {
     story '01:00 watching at_revision=0' '01:10 granted 1 key=t/n/k/slot-2' '03:00 checkpoint'
     at 02:13 0 'on db1*key    t/n/k/slot-2'
