@@ -142,7 +142,7 @@ static const enum hf_err errors[] = {
 static const struct hf_exit exits[] = {
     {1,
      "for check: a violation was found; for verify: the archive was changed; "
-     "for who: nobody held the key"},
+     "for who: no holder is recorded"},
     {2, "for who: the history cannot tell who held the key"},
     {65, "S3 has rejected a request, as for a bucket that does not exist"},
     {0, NULL}};

@@ -26,6 +26,48 @@ static enum hf_err find_key(const char *operand, struct hf_source *source,
     return HF_ERR_OK;
 }
 
+/*
+ * Ask the store, and then the sink if the store's history has a gap in the
+ * window. If both have one, keep the answer that has more holds. A store of
+ * which the sink has no rows is not the one that the user asks about.
+ */
+static enum hf_err read_store_or_sink(struct hf_source *source,
+                                      struct hf_error *error)
+{
+    struct hf_spans spans = {.window = source->spans->window};
+    struct hf_source store = *source;
+    struct hf_audit_position copied = {.epoch = 0};
+    enum hf_err err = HF_ERR_OK;
+    bool uses_store;
+
+    store.sink = NULL;
+    store.spans = &spans;
+    store.window = &spans.window;
+    if (hf_source_read(&store, error))
+        store.away = *error;
+    source->away = store.away;
+    if (!store.away.code && !store.is_unused)
+        err = source->sink->ops->last(source->sink, store.lineage, &copied,
+                                      error);
+    uses_store = copied.epoch != 0;
+    if (!err && (!uses_store || hf_spans_count(&spans, HF_SPAN_GAP))) {
+        err = hf_source_read(source, error);
+        uses_store &= hf_spans_count(source->spans, HF_SPAN_GAP) &&
+                      hf_spans_count(&spans, HF_SPAN_HOLD) >
+                          hf_spans_count(source->spans, HF_SPAN_HOLD);
+    }
+    source->hides = store.hides;
+    if (err || !uses_store) {
+        hf_spans_clear(&spans);
+        return err;
+    }
+    hf_spans_clear(source->spans);
+    *source->spans = spans;
+    source->skew_ms = store.skew_ms;
+    source->stepped_ms = store.stepped_ms;
+    return HF_ERR_OK;
+}
+
 enum hf_err question_read(struct lockaudit *audit, const char *operand,
                           struct hf_source *source, struct hf_error *error)
 {
@@ -40,7 +82,9 @@ enum hf_err question_read(struct lockaudit *audit, const char *operand,
     err = find_key(operand ? operand : "", source, error);
     if (!err && audit->sink)
         err = lockaudit_open_sink(audit, true, &source->sink, error);
-    if (!err)
+    if (!err && source->sink && source->spans)
+        err = read_store_or_sink(source, error);
+    else if (!err)
         err = hf_source_read(source, error);
     if (!err && source->away.code)
         fprintf(stderr, "lockaudit: reading only the %s: %s\n",

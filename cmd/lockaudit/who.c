@@ -13,7 +13,7 @@
 #include "cmd/lockaudit/words.h"
 
 /*
- * Return a reason why the answer "nobody" would be unreliable even without a
+ * Return a reason why the answer "free" would be unreliable even without a
  * gap in the history, or NULL if there is none.
  */
 static const char *reason_to_doubt(const struct lockaudit *audit,
@@ -28,10 +28,12 @@ static const char *reason_to_doubt(const struct lockaudit *audit,
 }
 
 static void add_span(const struct question *question,
+                     enum hf_who_answer verdict,
                      const struct hf_audit_span *span, struct hf_buf *out)
 {
     const char *verb = span->who.mode == HF_SHARED ? "shared by" : "held by";
-    bool is_uncertain = hf_who_is_uncertain(&question->spans, span);
+    bool is_uncertain = verdict == HF_WHO_UNKNOWN ||
+                        hf_who_is_uncertain(&question->spans, span);
 
     if (span->kind == HF_SPAN_WAIT)
         verb = "waiting:";
@@ -74,7 +76,7 @@ static void add_text(const struct question *question,
     else
         (void)hf_buf_printf(out, " from %s to %s\n", first.text, last.text);
     if (verdict == HF_WHO_FREE)
-        (void)hf_buf_printf(out, "held by nobody%s\n",
+        (void)hf_buf_printf(out, "no recorded holder%s\n",
                             spans->was_ever_held
                                 ? ""
                                 : "; no hold at another time was found either");
@@ -82,8 +84,8 @@ static void add_text(const struct question *question,
         const struct hf_audit_span *span = &spans->found.list[i];
 
         if (span->kind != HF_SPAN_GAP)
-            add_span(question, span, out);
-        else if (verdict == HF_WHO_UNKNOWN)
+            add_span(question, verdict, span, out);
+        else
             (void)hf_buf_printf(out, "not known for certain: %s\n",
                                 words_of_gap(span).text);
     }

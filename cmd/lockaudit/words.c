@@ -71,7 +71,6 @@ struct phrase words_of_gap(const struct hf_audit_span *gap)
     static const char *const reasons[] = {
         [HF_GAP_MISSING] = NULL,
         [HF_GAP_CLOCK] = "a clock has jumped",
-        [HF_GAP_UNSEEN] = "an older hold would not show",
         [HF_GAP_BEGIN] = "a hold began",
         [HF_GAP_LATE] = "the arbiter could not check the times of the changes",
     };

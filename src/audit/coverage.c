@@ -24,12 +24,6 @@ struct hf_covered_store {
     struct hf_audit_position began_at; /* of its first row */
     int64_t began_ms;
     int64_t reached_ms; /* covered up to here; INT64_MAX for the present */
-    int64_t resumed_ms; /* the end of the last gap */
-    /*
-     * An exclusive hold was seen since `resumed_ms`, so no hold from before the
-     * gap can still exist unseen.
-     */
-    bool has_hold;
     /* The times of the first and the last row about a hold, or 0. */
     int64_t first_ms;
     int64_t last_ms;
@@ -40,17 +34,11 @@ struct hf_covered_store {
  * sudden jump) of the wall clock.
  */
 struct hf_coverage_break {
-    size_t store;
     struct hf_audit_position at;
     int64_t since_ms;
     int64_t until_ms;
     bool is_clock;
     int64_t step_ms;
-    /*
-     * For a gap: the store's `resumed_ms` and `has_hold` just before the gap.
-     */
-    int64_t resumed_ms;
-    bool has_hold;
 };
 
 static struct hf_covered_store *find_store(const struct hf_coverage *coverage,
@@ -83,25 +71,19 @@ static struct hf_covered_store *store_of(struct hf_coverage *coverage,
      * "watching" row with which a history starts, but somebody may have deleted
      * old rows. */
     *store = (struct hf_covered_store){.began_at = row->at,
-                                       .began_ms = row->time_ms,
-                                       .resumed_ms = row->time_ms};
+                                       .began_ms = row->time_ms};
     memcpy(store->lineage, row->at.lineage, sizeof(store->lineage));
     return store;
 }
 
 static void add_break(struct hf_coverage *coverage,
-                      const struct hf_covered_store *store,
                       const struct hf_audit_row *row, int64_t since_ms)
 {
-    struct hf_coverage_break item = {.store =
-                                         (size_t)(store - coverage->stores),
-                                     .at = row->at,
+    struct hf_coverage_break item = {.at = row->at,
                                      .since_ms = since_ms,
                                      .until_ms = row->time_ms,
                                      .is_clock = row->kind == HF_ROW_CLOCK,
-                                     .step_ms = row->step_ms,
-                                     .resumed_ms = store->resumed_ms,
-                                     .has_hold = store->has_hold};
+                                     .step_ms = row->step_ms};
 
     if (HF_ARRAY_RESERVE(coverage->breaks, coverage->break_count,
                          coverage->break_room))
@@ -116,28 +98,17 @@ static void add_gap(struct hf_coverage *coverage,
 {
     if (row->earliest_ms)
         store->reached_ms = row->earliest_ms;
-    /* If the history begins at revision 0, there can be no older hold. */
-    if (row->kind == HF_ROW_WATCHING && !row->at.revision && !store->reached_ms)
-        store->has_hold = true;
-    if (!store->reached_ms)
-        return;
-    add_break(coverage, store, row, store->reached_ms);
-    store->resumed_ms = row->time_ms;
-    store->has_hold = false;
+    if (store->reached_ms)
+        add_break(coverage, row, store->reached_ms);
 }
 
-/*
- * Record the time of a row about a hold. Returns true if the row proves that no
- * older hold of the key still existed. A shared hold or a semaphore slot does
- * not prove that, because older holds may exist beside it.
- */
-static bool record_hold(struct hf_covered_store *store,
+/* Record the time of a row about a hold. */
+static void record_hold(struct hf_covered_store *store,
                         const struct hf_audit_row *row)
 {
     store->last_ms = MAX(store->last_ms, hf_audit_row_reached_ms(row));
     if (!store->first_ms || row->time_ms < store->first_ms)
         store->first_ms = row->time_ms;
-    return row->who.mode == HF_EXCLUSIVE && !hf_key_slot(row->key);
 }
 
 int64_t hf_coverage_add(struct hf_coverage *coverage,
@@ -150,18 +121,11 @@ int64_t hf_coverage_add(struct hf_coverage *coverage,
         return 0;
     reached_ms = store->reached_ms;
     if (row->kind == HF_ROW_CLOCK) {
-        add_break(coverage, store, row, row->earliest_ms);
+        add_break(coverage, row, row->earliest_ms);
         return reached_ms;
     }
-    /*
-     * An "outdated" row does not rule out other holds: it may be about the
-     * record of a hold that ended long ago, which a restore of the store has
-     * brought back.
-     */
-    if (row->token && row->kind != HF_ROW_OUTDATED)
-        store->has_hold |= record_hold(store, row);
-    else if (row->token)
-        (void)record_hold(store, row);
+    if (row->token)
+        record_hold(store, row);
     if (hf_audit_row_is_gap(row))
         add_gap(coverage, store, row);
     if (row->kind == HF_ROW_PRESENT)
@@ -189,21 +153,15 @@ void hf_coverage_add_run(struct hf_coverage *coverage, const struct hf_run *run)
 {
     for (enum hf_run_step step = 0; step < HF_RUN_STEPS; step++) {
         struct hf_covered_store *store = find_store(coverage, run->lineage);
-        struct hf_coverage_break *gap;
         struct hf_audit_row row;
-        bool has_hold;
 
         if (!store || !hf_run_change(run, step, &row))
             continue;
-        has_hold = row.token && record_hold(store, &row);
-        gap = gap_after(coverage, &row.at);
-        if (gap) {
-            gap->has_hold |= has_hold;
-        } else {
-            store->has_hold |= has_hold;
+        if (row.token)
+            record_hold(store, &row);
+        if (!gap_after(coverage, &row.at))
             store->reached_ms =
                 MAX(store->reached_ms, hf_audit_row_reached_ms(&row));
-        }
     }
 }
 
@@ -266,30 +224,18 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
         int64_t since_ms =
             item->since_ms <= item->until_ms ? item->since_ms : 0;
 
-        /*
-         * Report the time between the previous gap and this gap as not covered
-         * too, unless an exclusive hold was seen in that time. A hold that
-         * began in the previous gap and ended in this gap would have left no
-         * row. An exclusive hold in between proves that no such hold existed.
-         */
-        if (!item->is_clock && !item->has_hold &&
-            item->resumed_ms < item->since_ms &&
-            is_relevant(coverage, &coverage->stores[item->store]))
-            take(context, HF_GAP_UNSEEN, item->resumed_ms, item->since_ms);
         take(context, item->is_clock ? HF_GAP_CLOCK : HF_GAP_MISSING, since_ms,
              item->until_ms);
     }
     for (size_t i = 0; i < coverage->store_count; i++) {
         const struct hf_covered_store *store = &coverage->stores[i];
         struct hf_time_range others = neighbours_of(coverage, store);
-        int64_t known_ms =
-            store->has_hold ? store->reached_ms : store->resumed_ms;
 
         if (!is_relevant(coverage, store))
             continue;
         take(context, HF_GAP_MISSING, others.first_ms, store->began_ms);
-        if (store->reached_ms != INT64_MAX && known_ms < others.last_ms)
-            take(context, HF_GAP_MISSING, known_ms, others.last_ms);
+        if (store->reached_ms < others.last_ms)
+            take(context, HF_GAP_MISSING, store->reached_ms, others.last_ms);
     }
     if (!coverage->store_count)
         take(context, HF_GAP_MISSING, 0, INT64_MAX);

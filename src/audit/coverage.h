@@ -41,8 +41,6 @@ void hf_coverage_add_run(struct hf_coverage *coverage,
 enum hf_gap_kind {
     HF_GAP_MISSING, /* Rows are missing. */
     HF_GAP_CLOCK,   /* The clock has jumped. */
-    /* An older hold could have lasted through it without leaving a row. */
-    HF_GAP_UNSEEN,
     /* audit/spans.h adds the last three kinds. */
     HF_GAP_OTHER_CLUSTER, /* Rows of another etcd cluster are missing. */
     HF_GAP_BEGIN,         /* A hold began at an unknown time within it. */

@@ -436,11 +436,9 @@ static const char later_page_of_runs[] =
 
 /*
  * Widen the time range to include the nearest hold before the range and the
- * nearest hold after it. The client needs these to decide whether the key was
- * free in the range. A hold that began before the trail did has no row until it
- * ends, so the absence of rows does not prove that the key was free. But an
- * exclusive hold near the range rules out such an unrecorded hold, because the
- * two could not have coexisted.
+ * nearest hold after it. They show the client that the key is in use in this
+ * cluster. And a hold whose grant lies in a gap may reach into the range,
+ * although a wrong clock has dated its start later.
  */
 static void widen_to_neighbours(struct page *page, int64_t *from_ms,
                                 int64_t *until_ms)

@@ -25,7 +25,6 @@ enum { NEXT_ROWS = 16 };
 
 struct reading {
     struct hf_source *source;
-    struct hf_sink *sink; /* or NULL */
     int64_t now_ms;
     /* The EPOCH_SHOW request, with its answer if the store could be reached. */
     struct hf_request epoch;
@@ -34,18 +33,8 @@ struct reading {
      * `epoch` request, and only if `source->window` is set.
      */
     struct hf_request list;
-    /*
-     * Rows up to this position come from the sink, and later rows from the
-     * store. The epoch is 0 if there is no sink, or if the store cannot
-     * continue where the sink ends.
-     */
-    struct hf_audit_position seam;
-    /*
-     * How many changes with the revision of `seam` we have read from the store.
-     * The sink may end within that revision, so this count is needed to skip
-     * only the changes that the sink already has.
-     */
-    uint32_t skipped;
+    /* The store, and the revision up to which its changes are compacted. */
+    struct hf_audit_position start;
     /* A gap row of the kind `gap` must precede the store's next change. */
     bool is_gap_due;
     enum hf_row_kind gap;
@@ -95,12 +84,11 @@ static enum hf_err emit_row(struct hf_source *source,
  * and whose position is between `last` and `limit`. If there is one, emit a
  * "checkpoint" row with its position and time.
  */
-static enum hf_err prove_coverage(struct reading *reading,
+static enum hf_err prove_coverage(struct hf_source *source,
                                   const struct hf_audit_row *last,
                                   const struct hf_audit_position *limit,
                                   struct hf_error *error)
 {
-    struct hf_source *source = reading->source;
     struct hf_sink_query query = {.lineage = last->at.lineage,
                                   .after = last->at};
     struct hf_audit_row next[NEXT_ROWS];
@@ -110,8 +98,8 @@ static enum hf_err prove_coverage(struct reading *reading,
         hf_audit_row_reached_ms(last) > source->window->last_ms)
         return HF_ERR_OK;
     query.from_ms = source->window->last_ms + 1;
-    if (reading->sink->ops->read(reading->sink, &query, next, NEXT_ROWS, &count,
-                                 error))
+    if (source->sink->ops->read(source->sink, &query, next, NEXT_ROWS, &count,
+                                error))
         return error->code;
     for (size_t i = 0; i < count; i++) {
         int64_t ms = hf_audit_row_reached_ms(&next[i]);
@@ -124,49 +112,23 @@ static enum hf_err prove_coverage(struct reading *reading,
     return HF_ERR_OK;
 }
 
-/*
- * A gap row may carry the time at which the gap was noticed, long after it
- * ended. Move the gap's end back to the earliest time among the next few rows,
- * whatever their keys are.
- */
-static enum hf_err narrow_gap(struct reading *reading, struct hf_audit_row *gap,
-                              struct hf_error *error)
-{
-    struct hf_sink_query query = {.lineage = gap->at.lineage, .after = gap->at};
-    struct hf_audit_row next[NEXT_ROWS];
-    size_t count;
-
-    if (reading->sink->ops->read(reading->sink, &query, next, NEXT_ROWS, &count,
-                                 error))
-        return error->code;
-    for (size_t i = 0; i < count; i++)
-        gap->time_ms = MIN(gap->time_ms, hf_audit_row_latest_ms(&next[i]));
-    return HF_ERR_OK;
-}
-
-static enum hf_err emit_sink_row(struct reading *reading,
+static enum hf_err emit_sink_row(struct hf_source *source,
                                  struct hf_audit_row *last,
                                  struct hf_audit_row *row,
                                  struct hf_error *error)
 {
-    if (reading->seam.epoch &&
-        strcmp(row->at.lineage, reading->seam.lineage) == 0 &&
-        hf_audit_position_compare(&row->at, &reading->seam) > 0)
-        return HF_ERR_OK;
     if ((strcmp(row->at.lineage, last->at.lineage) != 0 ||
          row->earliest_ms == HF_AUDIT_UNBOUNDED_MS ||
          (!row->key[0] && row->kind != HF_ROW_CHECKPOINT)) &&
-        prove_coverage(reading, last, &row->at, error))
-        return error->code;
-    if (hf_audit_row_is_gap(row) && narrow_gap(reading, row, error))
+        prove_coverage(source, last, &row->at, error))
         return error->code;
     *last = *row;
-    return emit_row(reading->source, row, error);
+    return emit_row(source, row, error);
 }
 
-static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
+static enum hf_err read_sink(struct hf_source *source, struct hf_error *error)
 {
-    struct hf_sink_query query = {.prefix = reading->source->key};
+    struct hf_sink_query query = {.prefix = source->key};
     struct hf_audit_row *rows = calloc(PAGE_ROWS, sizeof(*rows));
     struct hf_audit_position end = {.epoch = UINT32_MAX};
     struct hf_audit_row last = {.token = 0};
@@ -176,15 +138,17 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
     if (!rows)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     while (!err && count == PAGE_ROWS) {
-        err = reading->sink->ops->read(reading->sink, &query, rows, PAGE_ROWS,
-                                       &count, error);
+        err = source->sink->ops->read(source->sink, &query, rows, PAGE_ROWS,
+                                      &count, error);
         for (size_t i = 0; !err && i < count; i++) {
             query.after = rows[i].at;
-            err = emit_sink_row(reading, &last, &rows[i], error);
+            err = emit_sink_row(source, &last, &rows[i], error);
         }
     }
     free(rows);
-    return err ? err : prove_coverage(reading, &last, &end, error);
+    if (err || prove_coverage(source, &last, &end, error))
+        return error->code;
+    return source->spans ? hf_spans_finish(source->spans, error) : HF_ERR_OK;
 }
 
 /* ---- the trail of an arbiter --------------------------------------------- */
@@ -230,14 +194,8 @@ static void fill_trail_request(const struct reading *reading,
     memcpy(page->key, source->key, sizeof(page->key));
     page->in.trail.last = source->last;
     page->in.trail.from_ms = source->from_ms;
-    /*
-     * If a sink has supplied the older rows, ask the trail for all later
-     * changes, instead of for the runs in the window. A run may still be open
-     * where the sink ends. We need the change that ends such a run, even if
-     * that change comes after the window.
-     */
-    page->in.trail.wants_runs = source->spans && !reading->sink;
-    if (source->window && !reading->sink) {
+    page->in.trail.wants_runs = source->spans != NULL;
+    if (source->window) {
         page->in.trail.from_ms =
             MAX(source->window->first_ms - HF_AUDIT_SKEW_MS, 0);
         page->in.trail.until_ms = source->is_now ? 0 : source->window->last_ms;
@@ -413,7 +371,7 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     struct hf_source *source = reading->source;
     struct hf_request page = {
         .kind = HF_REQUEST_TRAIL,
-        .in.trail = {.after = reading->seam, .epoch = store->epoch}};
+        .in.trail = {.after = reading->start, .epoch = store->epoch}};
     const struct hf_trail_out *out = &page.out.trail;
     struct hf_transport *other, *asked;
     int64_t clock_offset_ms;
@@ -456,8 +414,7 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
      * rows of the other trails would make the history look complete, although
      * this cluster's part is missing.
      */
-    if (!err && !reading->sink && !source->cluster && !source->away.code &&
-        out->began_ms)
+    if (!err && !source->cluster && !source->away.code && out->began_ms)
         err = read_other_trails(reading, asked, out->clusters, error);
     if (!err)
         err = emit_pages(reading, asked, &page, error);
@@ -486,7 +443,7 @@ static enum hf_err emit_gaps(struct reading *reading, uint64_t revision,
     reading->is_gap_due = false;
     if (!reading->source->began_ms)
         reading->source->began_ms = time_ms;
-    if (has_gap && emit_event(reading->source, reading->gap, &reading->seam,
+    if (has_gap && emit_event(reading->source, reading->gap, &reading->start,
                               time_ms - 1, error))
         return error->code;
     if (!reading->is_restore_due || revision <= store->restored_after)
@@ -504,7 +461,7 @@ static struct hf_audit_row row_of(const struct reading *reading,
 
     hf_audit_row_of(event, seen_ms, &row);
     row.at.epoch = event->info.who.epoch;
-    memcpy(row.at.lineage, reading->seam.lineage, sizeof(row.at.lineage));
+    memcpy(row.at.lineage, reading->start.lineage, sizeof(row.at.lineage));
     return row;
 }
 
@@ -518,9 +475,6 @@ static enum hf_err emit_changes(struct reading *reading,
 
         if (event->revision > watch->in.watch.until)
             break;
-        if (event->revision == reading->seam.revision &&
-            reading->skipped++ <= reading->seam.index)
-            continue;
         if (emit_gaps(reading, event->revision, row.time_ms, error) ||
             emit_row(reading->source, &row, error))
             return error->code;
@@ -537,14 +491,12 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
 {
     struct hf_transport *transport = reading->source->transport;
     struct hf_request watch = {.kind = HF_REQUEST_WATCH,
-                               .in.watch.after = reading->seam.revision,
                                .in.watch.not_started = true,
                                .in.watch.until =
                                    reading->epoch.out.epoch.store_revision};
     struct hf_sys *sys = reading->source->sys;
     enum hf_err err = HF_ERR_OK;
 
-    watch.in.watch.after -= reading->seam.epoch && watch.in.watch.after;
     while (!err && watch.in.watch.after < watch.in.watch.until) {
         hf_call_begin(sys, transport, &watch);
         if (!hf_call_wait(sys, transport, &watch, sys->steady(sys))) {
@@ -557,11 +509,11 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
         else
             err = emit_changes(reading, &watch, error);
         if (watch.out.watch.missed &&
-            watch.out.watch.compacted > reading->seam.revision) {
+            watch.out.watch.compacted > reading->start.revision) {
             if (!reading->is_gap_due)
                 reading->gap = HF_ROW_MISSED;
             reading->is_gap_due = true;
-            reading->seam.revision = watch.out.watch.compacted;
+            reading->start.revision = watch.out.watch.compacted;
         }
         if (watch.out.watch.missed &&
             watch.out.watch.compacted > reading->epoch.out.epoch.revision)
@@ -573,7 +525,7 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
     return err ? err : emit_gaps(reading, UINT64_MAX, reading->now_ms, error);
 }
 
-/* ---- combining the sources ----------------------------------------------- */
+/* ---- the store ----------------------------------------------------------- */
 
 /*
  * Emit a "held" row for a hold that the store lists at present. Without that
@@ -628,7 +580,7 @@ static enum hf_err read_store(struct reading *reading, struct hf_error *error)
         err = emit_current_hold(reading, &list->out.records.infos[i], error);
     if (err || list->out.records.more)
         return err;
-    return emit_event(reading->source, HF_ROW_PRESENT, &reading->seam,
+    return emit_event(reading->source, HF_ROW_PRESENT, &reading->start,
                       reading->now_ms - 1, error);
 }
 
@@ -676,7 +628,9 @@ static enum hf_err read_epoch_and_holds(struct reading *reading,
     return read_epoch(reading, error);
 }
 
-static enum hf_err read_all(struct reading *reading, struct hf_error *error)
+/* If the store is unreachable, an arbiter's trail may still answer. */
+static enum hf_err read_store_or_trail(struct reading *reading,
+                                       struct hf_error *error)
 {
     const struct hf_epoch_info *epoch = &reading->epoch.out.epoch;
     struct hf_source *source = reading->source;
@@ -684,49 +638,31 @@ static enum hf_err read_all(struct reading *reading, struct hf_error *error)
                      !read_epoch_and_holds(reading, &source->away);
 
     source->is_unused = has_store && !epoch->exists;
-    memcpy(reading->seam.lineage, epoch->store_id, sizeof(epoch->store_id));
-    if (!reading->sink) {
-        reading->is_gap_due = true;
-        reading->gap = HF_ROW_WATCHING;
-        reading->is_restore_due = epoch->restored_epoch != 0;
-        if (has_store)
-            return read_store(reading, error);
-        if (source->transport && hf_err_is_outage(source->away.code) &&
-            hf_supports(source->transport, HF_FEATURE_TRAIL))
-            return read_trail(reading, error);
-        *error = source->away;
-        return error->code;
-    }
-    if (has_store && epoch->exists &&
-        reading->sink->ops->last(reading->sink, epoch->store_id, &reading->seam,
-                                 error))
-        return error->code;
-    /*
-     * Decide whether the rows after the sink's last row can be read from the
-     * store. If not, set `seam.epoch` to 0, and read only the sink. The
-     * embedded store can supply those rows only if it is still in the epoch of
-     * the sink's last row, because revisions repeat after a restore. An
-     * arbiter's trail has no such limit, because it has already accounted for
-     * restores.
-     */
-    if (!has_store || (!hf_supports(source->transport, HF_FEATURE_TRAIL) &&
-                       (epoch->sealed || reading->seam.epoch != epoch->epoch ||
-                        reading->seam.revision > epoch->store_revision)))
-        reading->seam.epoch = 0;
-    if (read_sink(reading, error))
-        return error->code;
-    return reading->seam.epoch ? read_store(reading, error) : HF_ERR_OK;
+    memcpy(source->lineage, epoch->store_id, sizeof(epoch->store_id));
+    memcpy(reading->start.lineage, epoch->store_id, sizeof(epoch->store_id));
+    reading->is_restore_due = epoch->restored_epoch != 0;
+    if (has_store)
+        return read_store(reading, error);
+    if (source->transport && hf_err_is_outage(source->away.code) &&
+        hf_supports(source->transport, HF_FEATURE_TRAIL))
+        return read_trail(reading, error);
+    *error = source->away;
+    return error->code;
 }
 
 static enum hf_err read_once(struct hf_source *source, struct hf_error *error)
 {
     struct reading reading = {.source = source,
-                              .sink = source->sink,
                               .now_ms = source->now_ms,
+                              .is_gap_due = true,
+                              .gap = HF_ROW_WATCHING,
                               .epoch.kind = HF_REQUEST_EPOCH_SHOW,
                               .list.kind = HF_REQUEST_LIST};
-    enum hf_err err = read_all(&reading, error);
+    enum hf_err err;
 
+    if (source->sink)
+        return read_sink(source, error);
+    err = read_store_or_trail(&reading, error);
     hf_request_clear(&reading.epoch);
     hf_request_clear(&reading.list);
     return err || !source->spans ? err : hf_spans_finish(source->spans, error);

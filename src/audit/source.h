@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the past of a key or prefix, for lockctl and lockaudit. It first reads
- * the rows of a sink, if there is one, and then the later rows from an
- * arbiter's trail or from the embedded store. It never reads etcd's own
+ * Reads the past of a key or prefix, for lockctl and lockaudit. It reads one
+ * source: the sink if one is given, and otherwise an arbiter's trail or the
+ * embedded store. It never reads etcd's own
  * history, because that would stall the locks. See "Questions" in
  * docs/internals/archive.md.
  */
@@ -31,7 +31,7 @@ struct hf_source {
     struct hf_sys *sys;
     /* NULL if the store could not be opened; `away` then has the error. */
     struct hf_transport *transport;
-    struct hf_sink *sink;  /* NULL if there is no sink */
+    struct hf_sink *sink;  /* read instead of the store, or NULL */
     const char *cluster;   /* the cluster to read for a prefix, or NULL */
     char key[HF_KEY_SIZE]; /* a key or a prefix of keys */
     bool is_whole;         /* `key` is a complete key */
@@ -69,8 +69,9 @@ struct hf_source {
     /* ---- set by hf_source_read ---- */
     /* Why the store could not be read. The caller may set this beforehand. */
     struct hf_error away;
-    bool is_unused;  /* the store has no epoch yet */
-    bool is_current; /* the rows reach to the present */
+    char lineage[HF_AUDIT_LINEAGE_SIZE]; /* the id of the store, or "" */
+    bool is_unused;                      /* the store has no epoch yet */
+    bool is_current;                     /* the rows reach to the present */
     /* This member and the next three come from an arbiter's trail. */
     bool hides; /* some matching keys are hidden from this client */
     /* The requested period has a gap, or the clock has stepped since `from_ms`,
@@ -93,8 +94,8 @@ struct hf_source {
 /*
  * Read all matching rows, and pass them to `take` or `spans`. Blocks. Errors:
  * those of `take` or the spans, of the sink, and of the trail. If the store
- * cannot be reached, that error is returned only if neither the sink nor a
- * trail can answer without the store.
+ * cannot be reached, that error is returned only if no trail can answer
+ * without the store.
  */
 enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 

@@ -307,6 +307,15 @@ enum hf_err hf_spans_finish(struct hf_spans *spans, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+size_t hf_spans_count(const struct hf_spans *spans, enum hf_span_kind kind)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < spans->found.count; i++)
+        count += spans->found.list[i].kind == kind;
+    return count;
+}
+
 void hf_spans_clear(struct hf_spans *spans)
 {
     free(spans->found.list);

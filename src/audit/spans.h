@@ -96,6 +96,8 @@ void hf_spans_add_cluster_gap(struct hf_spans *spans, int64_t since_ms,
  * if there are more than HF_SPANS_MAX spans.
  */
 enum hf_err hf_spans_finish(struct hf_spans *spans, struct hf_error *error);
+/* Return how many spans of this kind are in `found`. */
+size_t hf_spans_count(const struct hf_spans *spans, enum hf_span_kind kind);
 /* Free everything, and zero the struct. */
 void hf_spans_clear(struct hf_spans *spans);
 

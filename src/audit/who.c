@@ -10,8 +10,7 @@
 
 /*
  * Return whether this span is an exclusive hold of the key that certainly
- * lasted for the whole window. Such a hold proves that the key was held, even
- * if the history has gaps in the window.
+ * lasted for the whole window. No other hold can then lie in the window.
  *
  * The hold must be certain for more than an instant (sure_since_ms < sure_ms).
  * If the two times are equal, the hold may not have existed at that time at
@@ -42,23 +41,17 @@ enum hf_who_answer hf_who_decide(const struct hf_source *source)
     const struct hf_spans *spans = source->spans;
     enum hf_who_answer verdict = HF_WHO_FREE;
     bool is_widened = source->skew_ms || source->stepped_ms;
-    bool has_gap = false;
-    bool has_jumped = false;
+    bool has_anonymous = false;
 
-    /*
-     * Gaps come first in the list, so a jump of the clock is seen before any
-     * hold. After a jump, past times are unreliable, and only a hold that
-     * exists right now is certain.
-     */
+    if (hf_spans_count(spans, HF_SPAN_GAP))
+        return HF_WHO_UNKNOWN;
     for (size_t i = 0; i < spans->found.count; i++) {
         const struct hf_audit_span *span = &spans->found.list[i];
 
-        has_jumped |= span->kind == HF_SPAN_GAP && span->gap == HF_GAP_CLOCK;
-        if (covers_window(source, span) &&
-            (!has_jumped || (source->is_now && !span->end)))
+        if (covers_window(source, span))
             return HF_WHO_HELD;
         if (span->kind != HF_SPAN_WAIT && !span->token)
-            has_gap = true;
+            has_anonymous = true;
         else if (!span->token || verdict == HF_WHO_HELD)
             continue;
         else if (hf_who_is_uncertain(spans, span) || is_widened)
@@ -66,5 +59,5 @@ enum hf_who_answer hf_who_decide(const struct hf_source *source)
         else
             verdict = HF_WHO_HELD;
     }
-    return has_gap ? HF_WHO_UNKNOWN : verdict;
+    return has_anonymous ? HF_WHO_UNKNOWN : verdict;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decides whether a key was held at some time, for `lockaudit who`. Whenever
- * the history leaves a doubt, the verdict is "unknown" rather than a guess.
+ * Decides whether a key was held at some time, for `lockaudit who`. A gap in
+ * the history at that time makes the verdict "unknown". "Free" means only that
+ * no holder is recorded.
  */
 #ifndef HF_AUDIT_WHO_H
 #define HF_AUDIT_WHO_H

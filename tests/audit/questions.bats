@@ -19,7 +19,7 @@ on_a_store() {
     wait "$started"
     lockrun -- /bin/sh -c :
     gives 0 "pid $one *, exit 0)*note   first*waiting:*(granted)" who nightly --at "$during"
-    gives 1 'held by nobody' who nightly
+    gives 1 "no recorded holder" who nightly
     gives 1 'no hold at another time' who nihgtly
     gives 2 'reaches back only to' who nightly --at '2d ago'
     gives 0 'default/*bin/sh*#' who /bin/sh --since 1h
@@ -67,14 +67,12 @@ on_a_store() {
         '03:00 missed' '03:10 granted 3' '03:20 released 3' '04:00 released 2 key=t/n/kk'
     at 00:30 2 'reaches back only to 2020-06-01 01:00:00'
     at 01:15 0 'on db1'
-    at 01:30 1 nobody
+    at 01:30 1 "no recorded holder"
     at 02:13 2 'gap between * and 2020-06-01 03:00:00'
-    at 03:30 1 nobody
+    at 03:30 1 "no recorded holder"
     at 05:00 2 'nothing about it after'
-    gives 0 'on db2' who t/n/kk --at 2020-06-01T02:13
-    # The history has missed some changes before 03:00. A key that it never mentions might
-    # have been taken then, and might still be held.
-    gives 2 'nothing about it' who t/n/other --at 2020-06-01T03:30
+    gives 2 'perhaps held by*on db2' who t/n/kk --at 2020-06-01T02:13
+    gives 1 'no recorded holder' who t/n/other --at 2020-06-01T03:30
 }
 
 @test "the printed period of a gap contains the whole gap, however short that is" {
@@ -87,7 +85,8 @@ on_a_store() {
     at 02:13 2 'on db1*its end is not in the history'
     at 03:30 2 'held by somebody whose grant is not in the history'
     story '03:00 watching' '04:00 released 1 since_ms=02:00'
-    at 02:13 0 'on db1'
+    at 02:13 2 'perhaps held by*on db1'
+    at 03:30 0 'on db1'
 }
 
 @test "who explains shared holds, a force-release, a new epoch, and an expiry that was noticed late" {
@@ -98,9 +97,9 @@ on_a_store() {
     at 01:15 0 'shared by*db1*shared by*db2*forced by a and b: stuck'
     at 02:00 0 $'\nheld by*db3'
     at 02:13 2 'perhaps held by*02:30:00 +0000 or earlier (died or lost its lease)'
-    at 03:00 1 nobody
+    at 03:00 1 "no recorded holder"
     at 06:30 2 'perhaps*ended by a new epoch'
-    at 07:30 1 nobody
+    at 07:30 1 "no recorded holder"
 }
 
 @test "a revoked hold counts as forced, however its holder lets go" {
@@ -114,11 +113,6 @@ on_a_store() {
 @test "who also finds the holders of a key's slots" {
     story '01:00 watching at_revision=0' '01:10 granted 1 key=t/n/k/slot-2' '03:00 checkpoint'
     at 02:13 0 'on db1*key    t/n/k/slot-2'
-}
-
-@test "a share that came and went does not prove that there was no older one" {
-    story '01:00 watching' '01:10 '{granted,released}' 2 mode=shared' '03:00 checkpoint'
-    at 02:13 2 'not known'
 }
 
 @test "a command that was never seen may have run under another key" {
@@ -140,11 +134,6 @@ on_a_store() {
     at 02:13 2 'nothing about it after'
 }
 
-@test "a hold older than the trail may have ended in a gap" {
-    story '01:00 watching' '02:30 checkpoint' '03:00 missed' '04:00 granted 3'
-    at 02:13 2 'an older hold would not show'
-}
-
 @test "rows that were deleted are a gap, in the sink and in its archive" {
     story '01:00 watching' '01:10 '{granted,released}' 1'
     lockaudit archive a
@@ -158,7 +147,7 @@ on_a_store() {
     story '01:00 watching' '01:10 '{granted,released}' 1' '01:30 checkpoint' '' \
         '01:00 watching lineage=b' '02:50 checkpoint lineage=b' '' \
         '03:00 missed at_epoch=2' '04:00 granted 2 at_epoch=2'
-    at 01:20 1 nobody
+    at 01:20 1 "no recorded holder"
     at 02:13 2 'gap between'
 }
 
@@ -173,7 +162,7 @@ on_a_store() {
         '08:05 clock earliest_ms=08:00 step_ms=-300000' '09:00 granted 3' '10:00 released 3'
     at 02:30 0 'token  1'
     at 03:12 2 'stepped by 900 s'
-    at 04:00 1 nobody
+    at 04:00 1 "no recorded holder"
     at 05:05 2 'a clock has jumped'
     at 05:13 2 'stepped by 900 s'
     at 06:03 2 'stepped by 300 s'
@@ -186,7 +175,13 @@ on_a_store() {
     lockrun --key k -- lockaudit tail --once
     HOLDFAST_STORE=$D/two.db
     lockrun --key other -- lockaudit tail --once
-    gives 2 perhaps who k
+    gives 1 'no recorded holder' who k
+}
+
+@test "a store of which the sink has no rows does not answer for the sink" {
+    lockrun --key other -- true
+    story '01:00 watching' '01:10 granted 1'
+    gives 2 'perhaps held by*db1' who t/n/k
 }
 
 @test "a store that was put back from a copy does not know what happened since" {

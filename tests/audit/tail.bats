@@ -337,6 +337,30 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     exits 0 '"runs":1,"failures":0' answers 200 GET '/v1/trail?prefix=t/n/a&last=1'
 }
 
+@test "after the loss of all servers, who is not certain of a hold that the snapshot brought back" {
+    local -a options
+    begin
+    take t/n/k
+    ctl snapshot save "$D/snapshot"
+    lockaudit tail --once
+    release t/n/k
+    during=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    arbiter_stop
+    etcd_kill c 0
+    rm -r "$D/c/m0" "$D"/state/*
+    mapfile -t options < <(grep -E '^--(name|data-dir|initial)' "$D/c/m0.options")
+    "$etcdutl" snapshot restore "$D/snapshot" "${options[@]}" --bump-revision=1000000 --mark-compacted
+    etcd_member c 0
+    within 60 etcd_answers
+    serve
+    within 60 lockctl epoch advance --reason test --yes --now --above=1000
+    lockrun --key=t/n/other -- true
+    lockaudit tail --once
+    for HOLDFAST_AUDIT in "$HOLDFAST_AUDIT" ''; do
+        exits 2 'not known' lockaudit who t/n/k --at "$during"
+    done
+}
+
 @test "tail and watch handle a revision with more changes than fit into one answer" {
     local long
     begin
@@ -373,7 +397,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     cycle e/n/k
     HOLDFAST_AUDIT= exits 0 'holds 1,' lockaudit check --cluster=b
     # etcd stores no time for this release.
-    HOLDFAST_AUDIT= exits 1 nobody lockaudit who e/n/k
+    HOLDFAST_AUDIT= exits 1 "no recorded holder" lockaudit who e/n/k
     clusters() { lockaudit export | grep '"key"' | grep -o '"cluster":".' | cut -c12 | sort | xargs; }
     lockaudit tail --once --cluster=b
     [ "$(clusters)" = 'b b' ]
@@ -390,12 +414,12 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     lacks "$D/said" audit.service
 }
 
-@test "questions read the trail and then the store, and see each hold once" {
+@test "who reads the store if the sink is behind, and check reads only the sink" {
     holds_are() {
         [ "$(lockaudit who k --until now --json | grep -o '"token"' | wc -l)" = "$1" ]
         [ ! -e "${HOLDFAST_STORE#unix:}" ] ||
             [ "$(lockctl history k --json | grep -o '"token"' | wc -l)" = "$1" ]
-        exits 0 "holds $1, keys 1, gaps 0" lockaudit check
+        exits 0 "holds ${2:-$1}, keys 1, gaps 0" lockaudit check
     }
     begin
     for HOLDFAST_STORE in "$HOLDFAST_STORE" "$D/lock.db"; do
@@ -404,7 +428,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
         HOLDFAST_AUDIT=archive:$(mktemp -d -p "$D")
         lockrun --key=k -- lockaudit tail --once
         lockrun --key=k -- lockaudit who k
-        holds_are 3
+        holds_are 3 2
         lockaudit tail --once
         holds_are 3
     done

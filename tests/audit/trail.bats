@@ -91,7 +91,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     during=$(now)
     answers 204 DELETE "/v1/locks/t/n/b?token=$token&outcome=exit&ran_ms=0"
     exits 0 "token  $token" lockaudit who t/n/b --at "$during"
-    exits 1 nobody lockaudit who t/n/b
+    exits 1 "no recorded holder" lockaudit who t/n/b
 }
 
 @test "who says that it cannot tell if the arbiter's clock is wrong" {
@@ -138,7 +138,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     cycle t/n/k
     socket=$D/second cycle t/n/k
     socket=$D/second take t/n/k
-    exits 1 nobody lockaudit who t/n/k --at "$before"
+    exits 1 "no recorded holder" lockaudit who t/n/k --at "$before"
 }
 
 @test "an arbiter that was down shows the times of other arbiters, but does not vouch for them" {
@@ -162,7 +162,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     exits 2 'perhaps held by' lockaudit who t/n/later --at "$later"
     # Keys that did not change in that time are still known, and so is the present.
     exits 0 "token  $steady" lockaudit who t/n/steady --at "$during"
-    exits 1 nobody lockaudit who t/n/unused --at "$during"
+    exits 1 "no recorded holder" lockaudit who t/n/unused --at "$during"
     exits 0 "token  $token" lockaudit who t/n/later
 }
 
@@ -204,7 +204,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     take t/n/k
     while_away true
     exits 0 "token  $token" lockaudit who t/n/k
-    exits 1 nobody lockaudit who t/n/k --at "$before"
+    exits 1 "no recorded holder" lockaudit who t/n/k --at "$before"
 }
 
 @test "who notices a step of the clock that the trail cannot record, because etcd is unreachable" {
@@ -365,7 +365,7 @@ hand_over() {
     within 60 prints '"waiter"' ask GET '/v1/locks?prefix=t/n/k'
     release t/n/k
     settle
-    exits 1 nobody lockaudit who t/n/k --at "$before"
+    exits 1 "no recorded holder" lockaudit who t/n/k --at "$before"
 }
 
 @test "a question about a key that is always handed over reads only the holds nearby" {
@@ -387,7 +387,7 @@ hand_over() {
     within 60 prints '"current":true' ask GET \
         "/v1/trail?epoch=$(ask GET /v1/epoch | grep -o '"epoch":[0-9]*' | cut -d: -f2)&revision=$(revision)"
     ctl put other y
-    within 60 prints nobody lockaudit who t/n/k
+    within 60 prints "no recorded holder" lockaudit who t/n/k
 }
 
 @test "an arbiter that is killed again and again has each change once" {
@@ -815,9 +815,9 @@ serve_tiers() {
     rm "$trail_a"*
     ctl compact --physical "$(revision)"
     serve_tiers new "$moved"
-    within 60 exits 1 nobody lockaudit who t/n/other
+    within 60 exits 1 "no recorded holder" lockaudit who t/n/other
     exits 2 'another cluster lacks' lockaudit who e/n/k --at "$during"
-    within 60 eval 'exits 1 nobody lockaudit who e/n/k --at "$(now)"'
+    within 60 eval 'exits 1 "no recorded holder" lockaudit who e/n/k --at "$(now)"'
 }
 
 @test "all pages of an answer come from one arbiter" {
@@ -880,7 +880,7 @@ serve_tiers() {
     inside=$(now)
     cycles 32 3000
     settle
-    exits 0 'held by' lockaudit who t/n/k --at "$during"
+    exits 2 'perhaps held by' lockaudit who t/n/k --at "$during"
     exits 0 '"cause":"crowded-out"' answers 200 GET /v1/trail?prefix=t/n/k
     exits 2 'not known' lockaudit who t/n/free --at "$inside"
     (($(ask GET /metrics | sed -n 's/^holdfast_trail_bytes //p') <= 1048576))
@@ -946,7 +946,7 @@ assert len(holds) == 6001 and holds["t/n/k"] == 1'
     local grants=$((${HF_AUDIT_CHANGES:-2000} / 2)) during key job old session
     timed() {
         local began=${EPOCHREALTIME/./}
-        from_afar "$@" >"$D/answer" || grep "held by nobody" "$D/answer" ||
+        from_afar "$@" >"$D/answer" || grep "no recorded holder" "$D/answer" ||
             { cat "$D/answer"; return 1; }
         echo "# $1 $2 after $((2 * grants)) changes: $(((${EPOCHREALTIME/./} - began) / 1000)) ms" >&3
     }

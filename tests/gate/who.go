@@ -94,7 +94,7 @@ func (c *cluster) ask(q *question, offset int64) {
 
 // mistake describes what is wrong with the answer, or returns "" if it fits the history.
 // The clocks may differ by `slack`.
-func (q *question) mistake(all []*tenure, offset, slack int64) string {
+func (c *cluster) mistake(q *question, all []*tenure, offset, slack int64) string {
 	named := map[int64]bool{}
 	for _, h := range q.Holds {
 		named[h.Token] = true
@@ -106,40 +106,48 @@ func (q *question) mistake(all []*tenure, offset, slack int64) string {
 		}
 	}
 	for _, t := range all {
-		if q.Answer != "unknown" && t.Key == q.key && t.granted+slack < q.at && q.at < t.trusted-slack && !named[t.Token] {
+		if q.Answer != "unknown" && t.Key == q.key && t.granted+slack < q.at && q.at < t.trusted-slack && !named[t.Token] &&
+			!(c.mayHaveMissed(q, t.granted) && c.mayHaveMissed(q, t.ended)) {
 			return fmt.Sprint("leaves out token ", t.Token)
 		}
 	}
 	return ""
 }
 
+func (c *cluster) probeGrants(q *question) []event {
+	return c.find(func(e event) bool { return e.isGrant() && e.Who == "probe-"+q.arbiter.name })
+}
+
+// areNear tells whether two times are near each other, given the grants of a probe.
+func areNear(grants []event, a, b int64) bool {
+	count, from := 0, min(a, b)
+	for _, e := range grants {
+		if e.From > from && e.At < max(a, b) {
+			count, from = count+1, e.At
+		}
+	}
+	return count < nearGrants
+}
+
+// mayHaveMissed tells whether a fault can have left a gap in the asked trail at this time. A
+// hold that began in one gap and ended in another has no row.
+func (c *cluster) mayHaveMissed(q *question, at int64) bool {
+	grants := c.probeGrants(q)
+	return at != forever && slices.ContainsFunc(c.all(), func(f event) bool {
+		return f.What == "fault" && slices.Contains(trailFaults, f.Text) &&
+			areNear(grants, at, min(max(at, f.From), f.At))
+	})
+}
+
 // isExcused tells whether "not known" is an acceptable answer.
 func (c *cluster) isExcused(q *question, all []*tenure) bool {
-	grants := c.find(func(e event) bool { return e.isGrant() && e.Who == "probe-"+q.arbiter.name })
-	near := func(a, b int64) bool {
-		count, from := 0, min(a, b)
-		for _, e := range grants {
-			if e.From > from && e.At < max(a, b) {
-				count, from = count+1, e.At
-			}
-		}
-		return count < nearGrants
-	}
+	grants := c.probeGrants(q)
+	near := func(a, b int64) bool { return areNear(grants, a, b) }
 	struck := c.find(func(e event) bool { return e.What == "fault" })
 	nearFault := func(f event, at int64) bool { return near(at, min(max(at, f.From), f.At)) }
-	before, after := false, false
-	for _, f := range struck {
-		if slices.Contains(trailFaults, f.Text) && len(q.Gaps) > 0 {
-			// A clock that jumps by hours puts all those hours in doubt.
-			if nearFault(f, q.at) || f.Text == "arbiter-clock" {
-				return true
-			}
-			before, after = before || f.At < q.at, after || f.From > q.at
-		}
-	}
-	// A hold that began in one gap and ended in the next would have left no row in the
-	// trail.
-	if before && after || len(q.Gaps) > 0 && near(q.at, grants[0].From) {
+	// A clock that jumps by hours puts all those hours in doubt.
+	hasJumped := slices.ContainsFunc(struck, func(f event) bool { return f.Text == "arbiter-clock" })
+	if len(q.Gaps) > 0 && (hasJumped || c.mayHaveMissed(q, q.at) || near(q.at, grants[0].From)) {
 		return true
 	}
 	return slices.ContainsFunc(all, func(t *tenure) bool {
@@ -185,7 +193,7 @@ func (c *cluster) askWho(least, most int64) {
 	all, counts := tenures(c.all()), map[string]int{}
 	for _, q := range asked {
 		counts[q.Answer]++
-		mistake := q.mistake(all, least, slack)
+		mistake := c.mistake(&q, all, least, slack)
 		if q.Answer == "unknown" && !c.isExcused(&q, all) {
 			mistake = "does not know, far from any change and fault"
 		}

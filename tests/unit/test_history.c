@@ -398,7 +398,12 @@ static void ask_who(void)
     name_key(key, source.key);
     REQUIRE(!hf_source_read(&source, &error));
     answer = hf_who_decide(&source);
-    REQUIRE(answer != (is_held ? HF_WHO_FREE : HF_WHO_HELD));
+    REQUIRE(is_held || answer != HF_WHO_HELD);
+    /* A hold has no record only if both its grant and its end were lost. */
+    if (is_held && answer == HF_WHO_FREE)
+        REQUIRE(
+            touches_loss(around.before->since_ms, around.before->since_ms) &&
+            touches_loss(around.before->until_ms, around.before->until_ms));
     for (size_t i = 0; answer == HF_WHO_HELD && i < spans.found.count; i++)
         REQUIRE(!spans.found.list[i].token ||
                 spans.found.list[i].token == around.before->token);

@@ -138,6 +138,47 @@ static bool may_have_held(const char *key, uint64_t token, int64_t at)
     return true;
 }
 
+/* Return the time on the auditor's wall clock at which the simulation began. */
+static int64_t wall_at_start(void)
+{
+    return machine_wall(auditor.host.machine).ns - world.now;
+}
+
+struct gap_search {
+    int64_t first_ms;
+    int64_t last_ms;
+    bool is_found;
+};
+
+static void match_gap(void *context, enum hf_gap_kind kind, int64_t since_ms,
+                      int64_t until_ms)
+{
+    struct gap_search *search = context;
+
+    search->is_found |= kind == HF_GAP_MISSING && since_ms <= search->last_ms &&
+                        until_ms >= search->first_ms;
+}
+
+/* Return whether the trail lacks rows of some time from `first` to `last`. */
+static bool has_gap(const struct hf_spans *spans, int64_t first, int64_t last)
+{
+    struct gap_search search = {
+        .first_ms = (wall_at_start() + first - TOLERANCE) / MS,
+        .last_ms = (wall_at_start() + MIN(last, world.now) + TOLERANCE) / MS};
+
+    hf_coverage_each_gap(&spans->coverage, match_gap, &search);
+    return search.is_found;
+}
+
+/* A hold has no record if faults made the trail miss its grant and its end. */
+static bool may_be_unrecorded(const struct job_record *job_record,
+                              const struct hf_spans *spans)
+{
+    return fleet.plan.fault_count &&
+           has_gap(spans, job_record->asked_at, job_record->started_at) &&
+           has_gap(spans, job_record->held_until, job_record->released_at);
+}
+
 static void check_holders(const char *key, int64_t at,
                           enum hf_who_answer answer,
                           const struct hf_spans *spans)
@@ -155,18 +196,13 @@ static void check_holders(const char *key, int64_t at,
         if (strcmp(job_record->key, key) == 0 &&
             at > job_record->started_at + TOLERANCE &&
             at < job_record->held_until - TOLERANCE &&
-            (answer == HF_WHO_FREE || !names(spans, job_record->token)))
+            (answer == HF_WHO_FREE || !names(spans, job_record->token)) &&
+            !may_be_unrecorded(job_record, spans))
             verdict_fail(
                 "who", "token %u:%" PRIu64 " had %s at %.1f s, but is left out",
                 hf_token_epoch(job_record->token),
                 hf_token_revision(job_record->token), key, seconds(at));
     }
-}
-
-/* Return the time on the auditor's wall clock at which the simulation began. */
-static int64_t wall_at_start(void)
-{
-    return machine_wall(auditor.host.machine).ns - world.now;
 }
 
 /*

@@ -7,7 +7,8 @@
  * accepted.
  *
  * The names of the checks, and when each fails:
- *   who: an answer omits a holder, or names a holder at the wrong time.
+ *   who: an answer omits a holder whose grant or end lies outside of the
+ *     gaps, or names a holder at the wrong time.
  *   jobs: an answer omits a run or a failure, or reports a wrong outcome.
  *   order: the last runs of a key are not listed from the newest to the oldest.
  *   silent: the last run has failed, but jobs --check exits with 0.
