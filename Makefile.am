@@ -33,7 +33,7 @@ EXTRA_DIST = \
 # The names of the test suites that CI runs, and of those that run only before a release.
 # The variable suite_NAME lists the tests that make up the suite NAME (see tests/local.mk).
 SUITES =
-RELEASE_SUITES =
+SLOW_SUITES =
 
 # $(call objects,PATTERNS[,NAMES]) expands to the object files of all sources that match
 # PATTERNS. It leaves out the sources whose file name is in NAMES; a name may contain a *.
@@ -78,7 +78,7 @@ include examples/local.mk
 # items with wildcards, so the file is always written anew.
 .PHONY: tests/suites.list
 tests/suites.list:
-	@$(MKDIR_P) tests && { $(foreach s,$(SUITES) $(RELEASE_SUITES),\
+	@$(MKDIR_P) tests && { $(foreach s,$(SUITES) $(SLOW_SUITES),\
 	    echo '$(s) $(suite_$(s))';) } >$@
 
 RUN_TESTS = $(top_srcdir)/tests/run -b .

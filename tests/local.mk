@@ -2,8 +2,8 @@
 # Defines the test suites, and the libraries that test programs link.
 #
 # To add a suite, write SUITES += NAME, and list its items in suite_NAME. CI then runs it. A
-# suite that is slow and seldom fails goes into RELEASE_SUITES instead, which only `./dev
-# check --release` runs; its .bats files are in a folder release/.
+# suite that is slow and seldom fails goes into SLOW_SUITES instead, which only `./dev
+# check --release` runs; its .bats files are in a folder slow/.
 #
 # An item is a script, a directory of .bats files, or a test program. A test program is also
 # listed in check_PROGRAMS, and either uses cmocka or prints "N passed, N failed" as its
@@ -92,7 +92,7 @@ SUITES += format
 suite_format = tests/quality/check-format tests/quality/check-scripts
 
 # Slow: checks of the sources, and special builds (see QUALITY in Makefile.am).
-RELEASE_SUITES += lint quality
+SLOW_SUITES += lint quality
 suite_lint = tests/quality/analyzer tests/quality/cppcheck
 suite_quality = tests/quality/valgrind tests/quality/asan \
 	tests/quality/distcheck

@@ -6,7 +6,7 @@ if HAVE_OPENSSL
 SUITES += arbiter
 suite_arbiter = tests/arbiter $(patsubst %,tests/cli/through-arbiter:tests/cli/%.bats,\
 	lockrun_environment lockrun_exit lockctl_ls lockctl_queue)
-RELEASE_SUITES += through
+SLOW_SUITES += through
 THROUGH_FILES = cli/lockrun_* cli/lockctl_* cli/completion cli/examples \
 	cases/cgroups cases/crowd cases/late cases/screen
 suite_through = $(patsubst $(top_srcdir)/%,tests/cli/through-arbiter:%,\

@@ -151,10 +151,10 @@ half_gone() {
     shows 'the history cannot be written'
 }
 
-# Puts the proxy tests/arbiter/meddle between the browser and the arbiter.
-meddle() {
+# Puts the proxy tests/arbiter/page-proxy between the browser and the arbiter.
+start_proxy() {
     mkdir "$D/instead"
-    "$HF_SRC/tests/arbiter/meddle" "$port" "$D/instead" >"$D/port" 3>&- &
+    "$HF_SRC/tests/arbiter/page-proxy" "$port" "$D/instead" >"$D/port" 3>&- &
     pids+=($!)
     within 30 test -s "$D/port"
     port=$(<"$D/port") HAS_ERRORS=1
@@ -162,7 +162,7 @@ meddle() {
 
 @test "the page reports an arbiter that hangs or gives no answer" {
     http_start
-    meddle
+    start_proxy
     : >"$D/instead/health"
     browse
     shows '>The arbiter does not answer</h1>'
@@ -177,7 +177,7 @@ meddle() {
     shows '>Not everything is known</h1>'
     shows 'No job is known'
     lockrun --key t/k --expect-every 1s -- true
-    meddle
+    start_proxy
     touch "$D"/instead/{jobs,locks}
     browse
     shows '>Not everything is known</h1>'

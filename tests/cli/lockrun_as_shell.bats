@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests whole crontab lines: lockrun as cron's shell, and the warnings about lines that are
 # locked only in part. tests/hosts/cron.bats does so under a real cron.
-load kinds
+load slots_and_periods
 
 setup() {
     lockrun_setup

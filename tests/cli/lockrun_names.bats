@@ -3,7 +3,7 @@
 # Tests that a job gets either the intended lock or none: after a mistake in the name of a
 # store, a file or a class directory, and when a machine changes its name or runs
 # containers.
-load kinds
+load slots_and_periods
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests --once-per and --until-success on one machine. tests/etcd/cron_line.bats has several.
-load kinds
+load slots_and_periods
 
 setup() {
     lockrun_setup

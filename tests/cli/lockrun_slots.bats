@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockrun --slots`, which lets a limited number of jobs share a key, and the fields
 # slots and one_per_host in class files.
-load kinds
+load slots_and_periods
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }

@@ -3,7 +3,7 @@
 # Tests the recipes of the manuals and of docs/cron.md. They are extracted from the text and
 # run in cron's environment. A recipe that needs more than the tools, such as systemd, etcd
 # or a database, is tested in the suite that has it.
-load kinds
+load slots_and_periods
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }

@@ -116,7 +116,7 @@ def one_request_renews_500_keys_through_a_force_release_and_a_killed_arbiter(sce
 def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(scene):
     dice = random.Random(scene.name)
 
-    def meddle(exchange):
+    def start_proxy(exchange):
         time.sleep(dice.choice([0, 0, 0.05, 0.3]))
         fate = dice.choice(["lose request", "lose answer", "repeat", *["pass"] * 7])
         if fate == "repeat":
@@ -139,7 +139,7 @@ def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(
 
     clients = [scene.client(ttl=15) for _ in range(2)]
     working, tokens = threading.Lock(), []
-    scene.proxy.rule = meddle
+    scene.proxy.rule = start_proxy
     with ThreadPoolExecutor() as pool:
         list(pool.map(take_turns, clients))
     assert tokens == sorted(set(tokens))

@@ -5,9 +5,9 @@ EXTRA_DIST += tests/clients clients
 if HAVE_ETCD
 SUITES += clients
 suite_clients = tests/clients/run tests/clients/packages.bats
-RELEASE_SUITES += clients_mutants frameworks
-suite_frameworks = tests/clients/release/frameworks.bats
-suite_clients_mutants = tests/clients/release/mutants
+SLOW_SUITES += clients_mutants frameworks
+suite_frameworks = tests/clients/slow/frameworks.bats
+suite_clients_mutants = tests/clients/slow/mutants
 
 check_PROGRAMS += tests/clients/adapter tests/clients/shifted_clock tests/clients/no_vdso.so
 tests_clients_adapter_SOURCES = tests/clients/adapters/adapter.c

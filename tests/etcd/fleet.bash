@@ -30,12 +30,12 @@ certificate() {
 }
 
 # fleet_start NAME...: start etcd, and arbiters with these names. If $link_fault is set, the
-# links inject that fault; tests/etcd/meddle lists the names.
+# links inject that fault; tests/etcd/grpc-fault-proxy lists the names.
 fleet_start() {
     local name
     etcd_cluster one 1 --unsafe-no-fsync
     for name; do
-        "$HF_SRC/tests/etcd/meddle" "$etcd_urls" "${link_fault:-none}" >"$name.link" 3>&- &
+        "$HF_SRC/tests/etcd/grpc-fault-proxy" "$etcd_urls" "${link_fault:-none}" >"$name.link" 3>&- &
         link_of[$name]=$!
         pids+=($!)
         within 30 test -s "$name.link"

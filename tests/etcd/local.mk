@@ -6,11 +6,11 @@ if HAVE_ETCD
 SUITES += etcd
 suite_etcd = tests/etcd/conform tests/etcd
 needs_etcd = tests/store/conform_etcd tests/store/timekeeper tests/etcd/model/compare
-RELEASE_SUITES += etcd_versions
-suite_etcd_versions = tests/etcd/release/conform tests/etcd/release
+SLOW_SUITES += etcd_versions
+suite_etcd_versions = tests/etcd/slow/conform tests/etcd/slow
 needs_etcd_versions = tests/store/conform_etcd tests/etcd/model/compare
-RELEASE_SUITES += flood
-suite_flood = tests/etcd/release/flood:tests/etcd/neighbour.bats
+SLOW_SUITES += flood
+suite_flood = tests/etcd/slow/flood:tests/etcd/neighbour.bats
 
 # Compares the simulator's model of etcd with a real one.
 ETCD_COMPARE_OBJS = $(call objects,tests/etcd/model/*.c)

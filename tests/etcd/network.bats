@@ -44,7 +44,7 @@ own_names() {
 
 @test "renewals work while every answer of etcd takes 16 s" {
     cluster
-    "$HF_SRC/tests/etcd/meddle" "$etcd_urls" slow >"$D/faults" 3>&- &
+    "$HF_SRC/tests/etcd/grpc-fault-proxy" "$etcd_urls" slow >"$D/faults" 3>&- &
     pids+=($!)
     within 30 test -s "$D/faults"
     begin "$(head -n 1 "$D/faults")"

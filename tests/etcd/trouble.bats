@@ -12,7 +12,7 @@ teardown() { etcd_teardown; }
 ctl() { "$etcdctl" --endpoints="$etcd_urls" --command-timeout=60s "$@"; }
 serve() { arbiter_run --store="etcd:${1:-$etcd_urls}" --listen="unix:$socket" --classes="$D/classes"; }
 begin() { serve "$@"; first_epoch; }
-pester() { "$HF_SRC/tests/etcd/pester" "$socket" "$etcd_urls" "$1"; }
+many_requests() { "$HF_SRC/tests/etcd/many-requests" "$socket" "$etcd_urls" "$1"; }
 
 # Take t/n/k, and set $session.
 hold() {
@@ -21,10 +21,10 @@ hold() {
 }
 renews() { answers "${1:-200}" PUT "/v1/sessions/$session"; }
 
-# begin_with FAULT: start an arbiter that reaches etcd through the proxy tests/etcd/meddle,
+# begin_with FAULT: start an arbiter that reaches etcd through the proxy tests/etcd/grpc-fault-proxy,
 # which injects FAULT.
 begin_with() {
-    "$HF_SRC/tests/etcd/meddle" "$etcd_urls" "$1" >"$D/faults" 3>&- &
+    "$HF_SRC/tests/etcd/grpc-fault-proxy" "$etcd_urls" "$1" >"$D/faults" 3>&- &
     pids+=($!)
     within 30 test -s "$D/faults"
     begin "$(head -n 1 "$D/faults")"
@@ -43,13 +43,13 @@ begin_with() {
 # With HF_ETCD_GRANTS=1000 more than 1,000 answers are lost.
 @test "each grant is made once although etcd answers 'unavailable' to calls that it has executed" {
     begin_with unavailable
-    pester jobs
+    many_requests jobs
     [ "$(wc -l <"$D/faults")" -gt "${HF_ETCD_GRANTS:-100}" ]
 }
 
 @test "each grant is made once although etcd answers 'exhausted' to calls that it has executed" {
     begin_with exhausted
-    HF_ETCD_GRANTS=20 pester jobs
+    HF_ETCD_GRANTS=20 many_requests jobs
     [ "$(wc -l <"$D/faults")" -gt 5 ]
 }
 
@@ -160,21 +160,21 @@ begin_with() {
 
 @test "watches that begin further and further back are bounded" {
     begin
-    pester watches
+    many_requests watches
     lockctl history t/n/0 | grep -v SINCE
 }
 
 @test "lists whose clients have hung up do not pile up" {
     begin
-    pester lists
+    many_requests lists
 }
 
 @test "the readiness probe does not read every lease" {
     begin
-    pester probe
+    many_requests probe
 }
 
 @test "a session that is renewed while it ends fails no renewal of another" {
     begin
-    pester renewals
+    many_requests renewals
 }

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests the examples for files in docs/fencing.md and lockfence(1), as they are printed. The
 # examples of `lockfence pausetest` are slow, so they are tested in
-# release/pausetest_examples.bats.
+# slow/pausetest_examples.bats.
 
 load lib
 load snippet

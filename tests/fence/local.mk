@@ -7,8 +7,8 @@ suite_fence = tests/fence
 needs_fence = lockfence
 
 # The slow tests of the recipes and examples in docs/fencing.md.
-RELEASE_SUITES += recipes
-suite_recipes = tests/fence/release
+SLOW_SUITES += recipes
+suite_recipes = tests/fence/slow
 needs_recipes = lockfence
 
 check_PROGRAMS += tests/fence/pg_writers

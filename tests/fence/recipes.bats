@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Runs the recipes in docs/fencing.md and lockfence(1) as they are printed, each with the
-# tokens and rules that every fence is tested with. The slow tests are in release/.
+# tokens and rules that every fence is tested with. The slow tests are in slow/.
 
 load lib
 load recipe

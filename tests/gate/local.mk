@@ -4,7 +4,7 @@ EXTRA_DIST += tests/gate
 if HAVE_ETCD
 SUITES += gate
 suite_gate = tests/gate/check
-RELEASE_SUITES += gate_mutants proofs
+SLOW_SUITES += gate_mutants proofs
 suite_gate_mutants = tests/gate/check-mutants
 suite_proofs = tests/gate/check-proofs
 check_PROGRAMS += tests/gate/holder

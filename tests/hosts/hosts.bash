@@ -7,7 +7,7 @@
 # lists its machines and their addresses in the associative array `ip`. Different files run
 # in parallel.
 load ../lib/recipe
-load ../package/release
+load ../package/packages
 
 # within SECONDS COMMAND...: repeat COMMAND until it succeeds.
 within() {

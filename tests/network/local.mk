@@ -3,6 +3,6 @@
 # proxies and dead addresses.
 EXTRA_DIST += tests/network
 if HAVE_OPENSSL
-RELEASE_SUITES += network
+SLOW_SUITES += network
 suite_network = tests/network
 endif

@@ -5,6 +5,6 @@ EXTRA_DIST += tests/oidc
 if HAVE_OPENSSL
 SUITES += oidc
 suite_oidc = tests/oidc
-RELEASE_SUITES += keycloak
-suite_keycloak = tests/oidc/release
+SLOW_SUITES += keycloak
+suite_keycloak = tests/oidc/slow
 endif

@@ -3,7 +3,7 @@
 # Builds the files of a release, and installs them in a bare Debian. It needs root and a
 # Debian mirror. HF_PACKAGES names a directory with files that are already built.
 
-load release
+load packages
 
 setup_file() {
     export root=$BATS_FILE_TMPDIR/root

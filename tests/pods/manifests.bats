@@ -5,7 +5,7 @@
 # while those wait for their minute.
 load ../arbiter/arbiter
 load ../etcd/etcd
-load ../package/release
+load ../package/packages
 
 examples=$HF_SRC/examples/kubernetes
 

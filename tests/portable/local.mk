@@ -3,7 +3,7 @@
 # other systems. The suite "portable" repeats tests of other suites with the portable programs.
 EXTRA_DIST += tests/portable
 if HAVE_ETCD
-RELEASE_SUITES += platforms portable
+SLOW_SUITES += platforms portable
 suite_platforms = tests/portable
 
 PORTABLE_FILES = cli/* cases/* guardian/* fence/file fence/pg_tool fence/s3 oidc/tokens

@@ -3,7 +3,7 @@
 # Tests the releases that tests/release/build has made in two clones of HEAD, so uncommitted
 # changes are not tested. Needs root, Go and a Debian mirror.
 load ../lib/recipe
-load ../package/release
+load ../package/packages
 
 setup_file() {
     export D=$HF_RUN_TMP/release

@@ -7,13 +7,13 @@ if HAVE_ETCD
 # and connections that break.
 SUITES += sanitizers
 ASAN_FILES = audit/trail oidc/tokens \
-	$(addprefix etcd/,trouble watch shards policy stolen force repeated kinds) \
+	$(addprefix etcd/,trouble watch shards policy stolen force repeated slots_and_periods) \
 	$(addprefix arbiter/,openapi overload enroll serve settings systemd)
 suite_sanitizers = tests/sanitizers/planted_asan.bats \
 	$(ASAN_FILES:%=tests/sanitizers/asan:tests/%.bats)
 needs_sanitizers = tests/bench/cycles
 
-RELEASE_SUITES += sanitizers_all
+SLOW_SUITES += sanitizers_all
 # Every file that starts an arbiter through arbiter.bash.
 ASAN_ALL_FILES = $(shell cd $(top_srcdir) && grep -lE '^load (.*/)?arbiter$$' \
 	tests/audit/trail.bats tests/etcd/*.bats tests/arbiter/*.bats tests/oidc/*.bats)

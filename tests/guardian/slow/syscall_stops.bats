@@ -57,16 +57,16 @@ stood_once() { # WHOSE NTH WITH TAKEN
     lock=(lockrun --store="$at/db" --key t/n/k --ttl 5s --grace 500ms -w 60)
     ${AS-} "${lock[@]}" -- true
     turn='echo "$1 begin" >>"$2/turns"; sleep 2.2; echo "$1 end" >>"$2/turns"'
-    ${AS-} "$stand" "$1" "$2" "$3" 6500 "$at/stood" "${lock[@]}" \
+    ${AS-} "$stand" "$1" "$2" "$3" 6500 "$at/stopped" "${lock[@]}" \
         -- sh -c "$turn" x first "$at" 2>"$at/err" 3>&- &
     started=$!
-    until [ -e "$at/stood" ] || ! kill -0 "$started" 2>/dev/null || [ $((++tries)) -gt 300 ]; do
+    until [ -e "$at/stopped" ] || ! kill -0 "$started" 2>/dev/null || [ $((++tries)) -gt 300 ]; do
         pause 100000
     done
     grep begin "$at/turns" >"$at/had_begun" || :
-    if [ -n "$4" ] && [ -e "$at/stood" ]; then
+    if [ -n "$4" ] && [ -e "$at/stopped" ]; then
         runs ${AS-} "${lock[@]}" -- sh -c \
-            'echo second begin >>"$1/turns"; until [ -e "$1/stood.on" ]; do sleep 0.1; done; sleep 0.4; echo second end >>"$1/turns"' x "$at"
+            'echo second begin >>"$1/turns"; until [ -e "$1/stopped.on" ]; do sleep 0.1; done; sleep 0.4; echo second end >>"$1/turns"' x "$at"
         [ "$status" = 0 ] || echo "$*: the second one: $status $output"
     fi
     ended "$started"
@@ -81,10 +81,10 @@ stood_once() { # WHOSE NTH WITH TAKEN
     again=.again stood_once "$@"
 }
 
-# stood WHOSE WITH [TAKEN]: make one try for each system call of WHOSE (lockrun, guardian or
+# stop_at_each_call WHOSE WITH [TAKEN]: make one try for each system call of WHOSE (lockrun, guardian or
 # command). WITH says what is stopped: that process (one), its process group (group), or
 # everything (all). With TAKEN, a second job takes the key meanwhile.
-stood() {
+stop_at_each_call() {
     local nth n=0
     for ((nth = 1; nth < 600; nth += every)); do
         [ ! -e "$D/last.$1" ] || break
@@ -98,25 +98,25 @@ stood() {
 }
 
 @test "a run is safe if everything stops at any system call of lockrun and another job takes the key" {
-    each_way stood lockrun all taken
+    each_way stop_at_each_call lockrun all taken
 }
 @test "the job continues if everything stops at any system call of lockrun and nobody takes the key" {
-    each_way stood lockrun all
+    each_way stop_at_each_call lockrun all
 }
 @test "jobs never overlap if lockrun and its process group stop at any of its system calls" {
-    each_way stood lockrun group taken
+    each_way stop_at_each_call lockrun group taken
 }
 @test "jobs never overlap if only lockrun stops at any of its system calls" {
-    each_way stood lockrun one taken
+    each_way stop_at_each_call lockrun one taken
 }
 @test "a run is safe if everything stops at any system call of the guardian and another job takes the key" {
-    each_way stood guardian all taken
+    each_way stop_at_each_call guardian all taken
 }
 @test "the job continues if everything stops at any system call of the guardian and nobody takes the key" {
-    each_way stood guardian all
+    each_way stop_at_each_call guardian all
 }
 @test "a run ends properly if only the guardian stops at any of its system calls" {
-    each_way stood guardian one
+    each_way stop_at_each_call guardian one
 }
 # The next test stops the guardian's child before that child executes the command. The test
 # runs only without a cgroup. With a cgroup, the child is created inside the cgroup, so the
@@ -125,5 +125,5 @@ stood() {
     local every=1 least=5
     AS='setpriv --reuid 65534 --regid 65534 --clear-groups'
     [ "$(id -u)" = 0 ] || AS=
-    (in_own_folder user stood command all taken)
+    (in_own_folder user stop_at_each_call command all taken)
 }

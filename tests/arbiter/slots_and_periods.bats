@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests --slots and --once-per through an arbiter.
-load ../cli/kinds
+load ../cli/slots_and_periods
 
 setup() {
     HF_THROUGH_ARBITER=yes

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests --slots and --once-per on a real etcd.
 load ../arbiter/arbiter
-load ../cli/kinds
+load ../cli/slots_and_periods
 load etcd
 
 setup() {
