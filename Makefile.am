@@ -22,6 +22,7 @@ EXTRA_DIST = \
 	.clang-format \
 	ARCHITECTURE.md \
 	CONTRIBUTING.md \
+	tests/README.md \
 	LICENSE \
 	NEWS \
 	README.md \
