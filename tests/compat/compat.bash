@@ -10,14 +10,14 @@ setup() {
 
 # Runs the script on standard input for each release, on a new machine that has the settings
 # of that release. $samples is a copy of the folder of the release, to which intended-changes
-# was applied.
+# was applied. The test file sets $store_kind to the first argument of that script.
 for_each_release() {
     local script samples copy
     script=$(cat)
     for samples in "$HF_SRC"/tests/compat/samples/*; do
         echo "release ${samples##*/}"
         copy=$BATS_TEST_TMPDIR/${samples##*/}
-        "$HF_SRC/tests/compat/intended-changes" "$samples" "$copy"
+        "$HF_SRC/tests/compat/intended-changes" "$store_kind" "$samples" "$copy"
         "$HF_SRC/tests/compat/machine" "$copy" <<<"$script" 3>&-
     done
 }

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests that the current code reads what each release has stored, and carries on from there.
 load compat
+store_kind=old-store
 
 @test "an embedded store keeps its history and its freeze, and tokens keep rising" {
     for_each_release <<'END'

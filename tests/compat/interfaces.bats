@@ -3,6 +3,7 @@
 # Tests that the commands and requests of each release still work on a new store: with the
 # same statuses, and without a JSON member or a variable that has vanished or changed its type.
 load compat
+store_kind=new-store
 
 @test "the commands work as before without an arbiter" {
     for_each_release <<'END'
