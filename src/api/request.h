@@ -1171,9 +1171,9 @@ struct hf_request {
     /* For a remote transport: an answer after this time is useless. 0 means no
      * such time. */
     struct hf_time needed_by;
-    /* For a remote transport: if the sender cancels this ACQUIRE, it will send
-     * a WITHDRAW itself. So the transport need not tell an arbiter of the
-     * cancellation and wait for the answer. */
+    /* For a remote transport: if the sender cancels this ACQUIRE, it will close
+     * the session, which withdraws it. So the transport need not tell an
+     * arbiter of the cancellation and wait for the answer. */
     bool sender_withdraws;
     /* Set by an arbiter: the caller has as many records of jobs as it may, so
      * this request must not create another. */

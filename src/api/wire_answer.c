@@ -277,7 +277,6 @@ static void read_answer(struct hf_request *request, int status,
         return;
     default:
         request->answer = HF_ANSWER_FAILED;
-        request->is_misdirected = status == 421;
         request->unsettled =
             hf_wire_read_problem(status, body, size, &request->error);
         return;

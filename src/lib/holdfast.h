@@ -6,11 +6,11 @@
  * A lock is named by a key, and belongs to a class: a named set of rules, such
  * as the TTL and the longest wait.
  *
- * A session holds any number of keys. A thread of the library renews their
- * lease in the background, so the program may block. If the lease is lost, the
- * library calls the program's fence callback, but it cannot stop the program.
- * So send the fencing token with each write, and let the resource refuse late
- * writes.
+ * A session can hold many keys, each under its own lease. A thread of the
+ * library renews the leases in the background, so the program may block. If a
+ * lease is lost, the library calls the program's fence callback, but it cannot
+ * stop the program. So send the fencing token with each write, and let the
+ * resource refuse late writes.
  *
  * All functions may be called from any thread. But no call may overlap with
  * holdfast_close, and two calls of holdfast_error may not overlap.

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/session/pool.h"
 #include "client/session/session.h"
 
 enum { LATE_LOSSES_MAX = 5 };
@@ -33,7 +32,7 @@ struct hf_lock {
 
 struct hf_locks {
     struct hf_sys *sys;
-    struct hf_pool pool;
+    struct hf_transport *transport;
     struct hf_locks_options options;
     struct hf_lock *all;
 };
@@ -82,8 +81,8 @@ static void begin_acquisition(struct hf_lock *lock)
     }
     lock->begin_at = HF_TIME_NEVER;
     lock->want.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
-    lock->session = hf_session_join(&locks->pool, &options, &lock->want, now,
-                                    wall_of(locks));
+    lock->session = hf_session_new_in_library(locks->transport, &options,
+                                              &lock->want, now, wall_of(locks));
     if (!lock->session) {
         (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
         finish(lock, &error);
@@ -226,7 +225,8 @@ static void follow_session(struct hf_lock *lock)
 {
     enum hf_session_event event;
 
-    while ((event = hf_session_take_event(lock->session)))
+    while ((event = hf_session_next(lock->session, now_of(lock->locks),
+                                    wall_of(lock->locks))))
         handle_event(lock, event);
     if (lock->state.is_granted && !lock->state.is_lost && !lock->is_leaving)
         copy_lease(lock);
@@ -255,24 +255,41 @@ static void run_each_lock(struct hf_locks *locks)
     }
 }
 
+/* Give an answered request to the session that has sent it. */
+static void pass_answer(struct hf_locks *locks,
+                        const struct hf_request *request)
+{
+    struct hf_time now = now_of(locks);
+    struct hf_wall wall = wall_of(locks);
+
+    for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
+        if (lock->session &&
+            hf_session_take_answer(lock->session, request, now, wall)) {
+            follow_session(lock);
+            return;
+        }
+    }
+}
+
 void hf_locks_run(struct hf_locks *locks)
 {
-    struct hf_time now;
-    struct hf_wall wall;
+    struct hf_transport *transport = locks->transport;
+    const struct hf_request *request;
 
-    do {
-        run_each_lock(locks);
-        now = now_of(locks);
-        wall = wall_of(locks);
-    } while (hf_sessions_step(&locks->pool, &now, &wall));
+    while ((request =
+                transport->ops->next(transport, now_of(locks), wall_of(locks))))
+        pass_answer(locks, request);
+    run_each_lock(locks);
 }
 
 struct hf_time hf_locks_wake_at(const struct hf_locks *locks)
 {
-    struct hf_time at = hf_sessions_wake_at(&locks->pool);
+    struct hf_time at = locks->transport->ops->wake_at(locks->transport);
 
     for (const struct hf_lock *lock = locks->all; lock; lock = lock->next) {
-        if (!lock->session)
+        if (lock->session)
+            at = hf_time_min(at, hf_session_wake_at(lock->session));
+        else
             at = hf_time_min(at,
                              lock->is_dropped ? now_of(locks) : lock->begin_at);
     }
@@ -289,7 +306,7 @@ struct hf_locks *hf_locks_new(struct hf_sys *sys,
 
     if (locks)
         *locks = (struct hf_locks){
-            .sys = sys, .pool.transport = transport, .options = *options};
+            .sys = sys, .transport = transport, .options = *options};
     return locks;
 }
 

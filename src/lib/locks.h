@@ -74,7 +74,7 @@ void hf_lock_release(struct hf_lock *lock);
 const struct hf_lock_state *hf_lock_state(const struct hf_lock *lock);
 /*
  * Declare that the caller no longer uses a finished lock. The lock is freed
- * later, when no release or withdrawal remains to be sent for it.
+ * by the next hf_locks_run.
  */
 void hf_lock_forget(struct hf_lock *lock);
 

@@ -112,6 +112,17 @@ def one_request_renews_500_keys_through_a_force_release_and_a_killed_arbiter(sce
     client.hold(scene.key)  # rule L8: the session is full
 
 
+@case("L1 L2")
+def a_hundred_sessions_outlive_a_silent_arbiter(scene):
+    client = scene.client(ttl=30)
+    keys = [f"{scene.key}-{number}" for number in range(100)]
+    for key in keys:
+        client.hold(key)
+    scene.proxy.rule = lambda each: each.forward() if each.index else scene.proxy.silence()
+    time.sleep(30)
+    assert all(client.holds(key) for key in keys)
+
+
 @case("S2 L1 L6", BOTH)
 def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(scene):
     dice = random.Random(scene.name)
@@ -174,7 +185,7 @@ def count_release_turns(client, proxy):
     return turns
 
 
-@case("L1", TOGETHER)
+@case("L1", BOTH)
 def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
     client = scene.client(ttl=120)
     keys = [f"{scene.key}-{number}" for number in range(40)]
@@ -190,7 +201,7 @@ def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
         )
         assert {client.expect("released", key)[1] for key in ended} == {"unavailable"}
         pending -= ended
-    # libholdfast sends eight releases at first, and all the others as soon as one of these
+    # A client may send eight releases at first, and all the others as soon as one of these
     # has failed. So the releases time out in two consecutive batches ("turns"), or in three
     # if a request is very late. A client that never sent more than eight at a time would
     # need five turns for the 40 keys.
@@ -440,6 +451,19 @@ def a_forced_key_of_an_advisory_class_fences_its_whole_session(scene):
     assert scene.take(scene.key)
 
 
+@case("S9")
+def the_end_of_the_session_of_one_key_leaves_it_no_time(scene):
+    client = scene.client(ttl=12)
+    client.hold(scene.key)
+    client.hold(scene.other_key)
+    session = scene.records(scene.key, "hold")[0]["session"]
+    secret = scene.proxy.seen("acquire")[0].members["secret"]
+    ask(ARBITERS[0], "DELETE", f"/v1/sessions/{session}?secret={secret}")
+    client.expect("fence", scene.key)
+    assert client.state(scene.key) == (False, 0)
+    assert client.holds(scene.other_key)
+
+
 @case("S10")
 def a_renewal_that_succeeds_after_the_fence_brings_nothing_back(scene):
     def answer_after_the_fence(exchange):
@@ -585,7 +609,7 @@ def a_wait_that_is_cancelled_while_its_grant_is_on_its_way_frees_the_key(scene):
     assert client.holds(scene.other_key)
 
 
-@case("L2 L5", TOGETHER)
+@case("L2 L5", BOTH)
 def cancelled_waits_delay_no_renewal_while_an_arbiter_is_silent(scene):
     keys = [f"{scene.key}-{number}" for number in range(24)]
     for key in keys:

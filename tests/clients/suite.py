@@ -97,8 +97,8 @@ def main():
             for case in CASES
             if re.search(args.filter, case.function.__name__)
             for name in args.clients
-            # libholdfast always keeps all its keys in one session.
-            for sessions in (case.sessions[-1:] if name == "c" else case.sessions)
+            for sessions in case.sessions
+            if name != "c" or sessions == "alone"  # libholdfast has a session for each key
         ]
     failed = 0
     with ThreadPoolExecutor(args.jobs) as pool:

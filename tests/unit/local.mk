@@ -43,7 +43,6 @@ unit_programs = \
 	tests/unit/test_open \
 	tests/unit/test_opts \
 	tests/unit/test_opts_table \
-	tests/unit/test_pool \
 	tests/unit/test_proc \
 	tests/unit/test_session \
 	tests/unit/test_sim_store \
@@ -198,7 +197,6 @@ tests_unit_test_opts_table_SOURCES = tests/unit/test_opts_table.c \
 	tests/unit/opts_tools.c tests/unit/opts_tools.h
 tests_unit_test_opts_table_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_opts_table_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
-tests_unit_test_pool_LDADD = $(tests_unit_test_session_LDADD)
 tests_unit_test_proc_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_siphash_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_spelling_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)

@@ -198,8 +198,8 @@ static void advance_flight(struct remote *remote, struct flight *flight,
  * and its lease is counted from now.
  *
  * A SESSION_OPEN that names a key is not handled here, but is sent to the
- * arbiter. The client library uses that form, because its sessions have many
- * holds and need their session id at once. */
+ * arbiter. The client library uses that form, because it needs the session id
+ * to cancel a wait without blocking. */
 static void defer_session_open(struct remote *remote,
                                struct hf_request *request, struct hf_time now)
 {

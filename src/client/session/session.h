@@ -195,40 +195,32 @@ bool hf_session_is_too_slow(const struct hf_session *session);
  * then have held the key during the job. */
 bool hf_session_was_not_held(const struct hf_session *session);
 
-/* ---- many keys ---------------------------------------------------------- */
-
-struct hf_pool;
+/* ---- for libholdfast ---------------------------------------------------- */
 
 /*
- * Create a session that shares leases with the others in `pool` (pool.h), and
- * ask for its key at once. Returns NULL if out of memory. The transport must
- * lead to an arbiter. All sessions of a pool need the same class, TTL, grace
- * period and uid. `want->wait_ms` must not be negative, `want->ttl_ms` is
- * ignored, and `want->run` must be all zeros.
+ * Create a session that shares its transport with others, and ask for its key
+ * at once. Returns NULL if out of memory. The transport must lead to an
+ * arbiter, and all its sessions need the same class and TTL. `want->wait_ms`
+ * must not be negative, `want->ttl_ms` is ignored, and `want->run` must be all
+ * zeros.
  *
  * Such a session differs from one that hf_session_new has made:
- * - It has no HF_SESSION_READY, no rules and no state file.
+ * - It gets its answers from the owner, through hf_session_take_answer.
+ * - It has no HF_SESSION_READY, no rules, no state file and no job phases.
  * - It fails with LOST instead of reporting HF_SESSION_PLACE_LOST.
  * - Its lease is not renewed after HF_SESSION_TERM.
- * - It may still have to close the lease, or to repeat a failed release or
- *   withdrawal, after its last event. Free it only when hf_session_is_over, and
- *   do not abandon it after a release or after its last event.
  */
-struct hf_session *hf_session_join(struct hf_pool *pool,
-                                   const struct hf_session_options *options,
-                                   const struct hf_session_want *want,
-                                   struct hf_time now, struct hf_wall wall);
+struct hf_session *
+hf_session_new_in_library(struct hf_transport *transport,
+                          const struct hf_session_options *options,
+                          const struct hf_session_want *want,
+                          struct hf_time now, struct hf_wall wall);
+/* Handle an answered request if it is one of this session's, and return whether
+ * it is. If so, call hf_session_next before you pass on the next answer. */
+bool hf_session_take_answer(struct hf_session *session,
+                            const struct hf_request *request,
+                            struct hf_time now, struct hf_wall wall);
 /* Return whether the session has nothing left to do. */
 bool hf_session_is_over(const struct hf_session *session);
-
-/* These are the two halves of hf_session_next, for the owner of many sessions.
- * hf_sessions_step handles one answer or does one thing that is due, and
- * returns false if there was nothing to do. It advances *now and *wall if the
- * transport has blocked. Take all events of all sessions after each step. */
-bool hf_sessions_step(struct hf_pool *pool, struct hf_time *now,
-                      struct hf_wall *wall);
-enum hf_session_event hf_session_take_event(struct hf_session *session);
-/* Return when hf_sessions_step must be called at the latest. */
-struct hf_time hf_sessions_wake_at(const struct hf_pool *pool);
 
 #endif
