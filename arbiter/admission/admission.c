@@ -717,8 +717,6 @@ static void admit_ticket(struct admission *admission, struct level *level,
 
     dequeue(level, ticket);
     exchange->ticket = NULL;
-    exchange->was_delayed =
-        hf_time_since(now, exchange->asked_at).ns >= SLOW_MIN.ns;
     if (!hf_time_reached(ticket->account->scans_until, now) &&
         hf_wire_kind(exchange->request) == HF_REQUEST_SHOW)
         ticket->seats += SCAN_SEATS;

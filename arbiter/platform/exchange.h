@@ -63,8 +63,6 @@ struct hf_exchange {
      * new connection. */
     struct pending_request *pending;
     struct admission_ticket *ticket;
-    /* The last admitted request has been queued for a noticeable time. */
-    bool was_delayed;
     struct hf_pod_token pod;
 };
 

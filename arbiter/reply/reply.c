@@ -147,8 +147,6 @@ static void send_body(struct replier *replier, struct hf_exchange *exchange,
          * do not all retry at the same time. */
         after[0] = (char)('1' + now.ns / 1000 % 8);
         headers[1] = (struct hf_http_header){"Retry-After", after};
-    } else if (!is_problem && exchange->was_delayed) {
-        headers[1] = (struct hf_http_header){HF_BUSY_HEADER, "1"};
     }
     /* An answer without a body has no Content-Type. */
     platform->ops->answer(platform, exchange, status,

@@ -68,7 +68,7 @@ func TestConnectionsToADroppedArbiterAreClosedAfterTheirAnswers(t *testing.T) {
 	old, next := newAnnouncer(t), newAnnouncer(t)
 	client := old.follower(t, old.URL)
 	get := func(path string) {
-		r := request{method: http.MethodGet, path: path, fits: isDone, hedgeAfter: time.Hour}
+		r := request{method: http.MethodGet, path: path, fits: isDone, poll: time.Hour}
 		if _, err := client.transport.call(t.Context(), r); err != nil {
 			t.Error(err)
 		}

@@ -242,7 +242,8 @@ func (l *lease) startRenewal(left time.Duration) {
 			fits: func(a *answer) bool {
 				return a.status == http.StatusOK && a.TTLMs > 0 && len(a.Holds) == len(holds)
 			},
-			hedgeAfter: min(max(left/8, 100*time.Millisecond), hedgeAfter),
+			hedgeAfter: min(l.ttl/6, hedgeAfter),
+			limit:      max(left, time.Second),
 			isRenewal:  true,
 		})
 		l.renewalAnswered(listed, got, err)
@@ -309,7 +310,6 @@ func (l *lease) leave(key string) {
 // request is repeated in the background for as long as l is renewed, because the renewals
 // would keep the key taken (L7).
 func (c *Client) cleanUp(l *lease, limit time.Duration, r request) (*answer, error) {
-	r.hedgeAfter = min(limit/4, hedgeAfter)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	got, err := c.transport.call(ctx, r)

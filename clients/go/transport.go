@@ -19,17 +19,16 @@ import (
 
 const (
 	hedgeAfter    = 4 * time.Second        // without an answer by then, the next arbiter is asked too
-	hedgeAfterMin = 750 * time.Millisecond // even with jitter, longer than a first 202 takes
+	hedgeAfterMin = 600 * time.Millisecond // longer than a first 202 takes
 	retryFor      = 10 * time.Second       // how long failures are retried; longer than a restart
 	timeLimit     = 25 * time.Second       // how long to wait if no arbiter answers at all
 	backoffFirst  = 50 * time.Millisecond
 	backoffMax    = 2 * time.Second
 	retryAfterMax = 4 * time.Second
 
-	// Once this many arbiters are silent, the remaining ones are asked at short intervals. With
-	// growing delays, the request would time out before that.
-	silentMany     = 3
-	remainingEvery = 500 * time.Millisecond
+	// How many attempts at least must fit into the time limit of a request.
+	attemptsMin        = 3
+	renewalAttemptsMin = 8
 )
 
 // A request describes an HTTP request to the arbiters. It may be sent several times, also
@@ -45,7 +44,8 @@ type request struct {
 
 	poll       time.Duration // how long the arbiter may delay its answer to a waiter
 	hedgeAfter time.Duration // unless 0, replaces the constant hedgeAfter
-	isRenewal  bool          // hedge at regular intervals, and give up when each address has failed
+	limit      time.Duration // unless 0, replaces the constant timeLimit
+	isRenewal  bool          // hedge more often, and give up when each address has failed
 	strays     *bool         // set if an unanswered attempt may have been, or may yet be, executed
 }
 
@@ -102,35 +102,40 @@ type attempt struct {
 // A call is the state of one request with all its attempts.
 type call struct {
 	request
-	arbiters *arbiterList
-	began    time.Time
-	previous *endpoint         // where the last attempt was sent
-	open     int               // the number of attempts in progress
-	openAt   map[*endpoint]int // the number of attempts in progress at each endpoint
-	failures int               // in this round
-	backoff  time.Duration     // the last pause between two rounds, without its jitter
-	has401   bool
-	refusers map[*endpoint]bool // the endpoints that have sent a refusal that needs a majority (L11)
-	causes   map[string]string  // the last failure at each address
-	code     string             // the error code of the last failure that an arbiter has reported
+	arbiters   *arbiterList
+	failedAt   time.Time         // the time of the first failure
+	quietUntil time.Time         // an arbiter has asked us not to begin a round before this time
+	previous   *endpoint         // where the last attempt was sent
+	open       int               // the number of attempts in progress
+	openAt     map[*endpoint]int // the number of attempts in progress at each endpoint
+	asked      int               // the number of attempts in this round
+	backoff    time.Duration     // the last pause between two rounds, without its jitter
+	has401     bool
+	refusers   map[*endpoint]bool // the endpoints that have sent a refusal that needs a majority (L11)
+	causes     map[string]string  // the last failure at each address
+	code       string             // the error code of the last failure that an arbiter has reported
 }
 
 // call sends the request until an arbiter answers. It returns an answer that r.fits accepts, or
 // an error: the arbiter's refusal, ErrUnavailable, or the error of ctx.
 func (t *transport) call(ctx context.Context, r request) (*answer, error) {
-	c := call{request: r, arbiters: t.arbiters, began: time.Now(),
+	c := call{request: r, arbiters: t.arbiters,
 		causes: map[string]string{}, openAt: map[*endpoint]int{}, refusers: map[*endpoint]bool{}}
-	attemptCtx, cancel := context.WithTimeout(ctx, r.poll+timeLimit)
+	c.limit = cmp.Or(r.limit, timeLimit)
+	attemptCtx, cancel := context.WithTimeout(ctx, r.poll+c.limit)
 	defer cancel()
 	defer func() { c.noteStray(c.open > 0) }()
 	results := make(chan attempt)
-	c.hedgeAfter = cmp.Or(r.hedgeAfter, hedgeWithin(ctx))
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		c.limit = min(c.limit, time.Until(deadline))
+	}
 
-	for start := time.After(0); ; {
+	for nextAt, poll := time.Now(), r.poll; ; {
 		select {
-		case <-start:
+		case <-time.After(time.Until(nextAt)):
 			c.start(attemptCtx, results)
-			start = time.After(r.poll + c.hedgeDelay())
+			nextAt = time.Now().Add(poll + c.hedgeDelay())
+			poll = 0 // an arbiter to which the waiter is new answers at once
 		case result := <-results:
 			c.open--
 			c.openAt[result.endpoint]--
@@ -143,12 +148,11 @@ func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 				t.arbiters.prefer(result.endpoint)
 				return result.answer, err
 			}
-			pause, goesOn := c.pauseAfter(result)
-			if goesOn {
-				start = time.After(pause)
-			} else if c.open == 0 {
+			pause, goesOn := c.pauseAfter(result, time.Until(nextAt))
+			if !goesOn {
 				return nil, c.unavailable()
 			}
+			nextAt = time.Now().Add(pause)
 		case <-attemptCtx.Done():
 			t.arbiters.noteUnanswered()
 			if ctx.Err() != nil {
@@ -159,31 +163,31 @@ func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 	}
 }
 
-// hedgeWithin returns how long to wait for an answer before the next arbiter is asked too. A
-// near deadline must leave time to get past an arbiter that is silent.
-func hedgeWithin(ctx context.Context) time.Duration {
-	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
-		return min(max(time.Until(deadline)/3, hedgeAfterMin), hedgeAfter)
+// longestDelay returns the longest delay between attempts that lets the request reach every
+// address within its time limit.
+func (c *call) longestDelay() time.Duration {
+	count := len(c.arbiters.all())
+	if c.isRenewal {
+		return c.limit / time.Duration(max(count, renewalAttemptsMin))
 	}
-	return hedgeAfter
+	return max(c.limit/time.Duration(max(count, attemptsMin)), hedgeAfterMin)
 }
 
 // hedgeDelay returns how long the open attempts may stay unanswered before the next one begins.
 // The more arbiters are silent, the likelier it is that they are busy, so the delay grows (L2).
 func (c *call) hedgeDelay() time.Duration {
-	if c.isRenewal {
-		return c.hedgeAfter
-	}
 	silent := 0
 	for _, open := range c.openAt {
 		if open > 0 {
 			silent++
 		}
 	}
-	if silent >= silentMany && len(c.openAt) < len(c.arbiters.all()) {
-		return remainingEvery
+	delay := shorten(time.Duration(silent)*cmp.Or(c.hedgeAfter, hedgeAfter), 0.25)
+	delay = min(delay, c.longestDelay())
+	if len(c.openAt) >= len(c.arbiters.all()) {
+		return max(delay, c.limit/8)
 	}
-	return shorten(time.Duration(silent)*c.hedgeAfter, 0.25)
+	return delay
 }
 
 // shorten takes a random part off d, which is at most the given fraction of it.
@@ -204,6 +208,7 @@ func (c *call) start(ctx context.Context, results chan<- attempt) {
 	endpoint := c.arbiters.after(c.previous)
 	c.previous = endpoint
 	isHedge := c.openAt[endpoint] > 0
+	c.asked = c.asked%len(c.arbiters.all()) + 1
 	c.open++
 	c.openAt[endpoint]++
 	c.causes[endpoint.address] = cmp.Or(c.causes[endpoint.address], endpoint.address+": no answer")
@@ -232,7 +237,7 @@ func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 		cause = fmt.Errorf("an answer with status %d is not from an arbiter", got.status)
 	case got.status == http.StatusUnauthorized && !c.has401:
 		c.has401 = true
-		c.failures-- // not counted, so that new credentials always get an attempt (L9)
+		c.asked-- // not counted, so that new credentials always get an attempt (L9)
 		cause = errors.New(got.Detail)
 		c.arbiters.reconnect()
 	case got.status != http.StatusServiceUnavailable || got.Code == "sealed":
@@ -241,7 +246,6 @@ func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 		c.code = got.Code
 		cause = errors.New(got.Detail)
 	}
-	c.failures++
 	c.causes[endpoint.address] = fmt.Sprintf("%s: %v", endpoint.address, cause)
 	c.noteStray(!isUnconfirmed && !errors.Is(cause, syscall.ECONNREFUSED))
 	// Behind a load balancer, a new connection may reach another arbiter. But keep the
@@ -265,18 +269,25 @@ func (c *call) lacksMajority(result attempt) bool {
 }
 
 // pauseAfter returns how long to wait after this failure before the next attempt. goesOn is
-// false if the call should start no more attempts.
-func (c *call) pauseAfter(failure attempt) (pause time.Duration, goesOn bool) {
-	if c.failures < len(c.arbiters.all()) {
+// false if the call has failed. untilHedge is the time until the next attempt is due anyway.
+func (c *call) pauseAfter(failure attempt, untilHedge time.Duration) (pause time.Duration, goesOn bool) {
+	if c.failedAt.IsZero() {
+		c.failedAt = time.Now()
+	}
+	quiet := max(time.Until(c.quietUntil), 0)
+	if failure.answer != nil {
+		quiet = max(quiet, min(failure.answer.retryAfter, retryAfterMax))
+		c.quietUntil = time.Now().Add(quiet)
+	}
+	if c.asked < len(c.arbiters.all()) {
 		return 0, true
 	}
-	c.failures = 0
-	c.backoff = min(max(2*c.backoff, backoffFirst), backoffMax)
-	pause = shorten(c.backoff, 0.5)
-	if failure.answer != nil {
-		pause += min(max(failure.answer.retryAfter, 0), retryAfterMax)
+	if c.open > 0 {
+		return min(untilHedge, c.hedgeDelay()), true // the failed address is no longer silent
 	}
-	left := retryFor - time.Since(c.began)
+	c.backoff = min(max(2*c.backoff, backoffFirst), backoffMax)
+	pause = quiet + shorten(c.backoff, 0.5)
+	left := retryFor - time.Since(c.failedAt)
 	return min(pause, left), !c.isRenewal && left > 0
 }
 

@@ -688,9 +688,9 @@ struct hf_renew_in {
     size_t hold_count;
     /* How long to wait for a busy local store; see struct hf_store_request. */
     struct hf_time block_until;
-    /* Send this renewal to the next arbiter instead of the current one. Not on
-     * the wire. */
-    bool tries_next;
+    /* For a remote transport: the TTL of the lease, or 0 if it is not known.
+     * Not on the wire. */
+    struct hf_span ttl;
 };
 struct hf_renew_out {
     int64_t ttl_ms;

@@ -14,9 +14,6 @@
 
 /* The header in which an arbiter lists all arbiters, as "NAME:PORT,...". */
 #define HF_ARBITERS_HEADER "Holdfast-Arbiters"
-/* An answer has this header if other requests have delayed it at the arbiter.
- */
-#define HF_BUSY_HEADER "Holdfast-Busy"
 
 /* The most bytes in the body of a request, and of an answer. */
 enum { HF_WIRE_REQUEST_MAX = 64 * 1024, HF_WIRE_ANSWER_MAX = 1024 * 1024 };

@@ -4,15 +4,10 @@
 
 enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
 
-/* An answer is slow if it takes longer than this on an open connection. */
-#define SLOW_ANSWER hf_span_ms(1000)
-/* The least time between two fan-outs. It limits the load that they add when
- * the whole service is slow. */
-#define FAN_OUT_EVERY hf_span_ms(15000)
-/* Once this many addresses are silent, the remaining ones are tried at short
- * intervals. With growing delays, the request would time out before that. */
-enum { SILENT_MANY = 3 };
-#define REMAINING_EVERY hf_span_ms(500)
+/* The longest pause that a service can ask for. */
+#define RETRY_AFTER_MAX hf_span_ms(4000)
+/* How many attempts at least must fit into the timeout of a request. */
+enum { ATTEMPTS_MIN = 3, RENEWAL_ATTEMPTS_MIN = 8 };
 
 /* Return a number from 0 to `limit` - 1, and advance *random. */
 static int64_t random_below(int64_t limit, uint64_t *random)
@@ -34,18 +29,6 @@ struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random)
     return hf_span_ms(ms - random_below(ms / 2, random));
 }
 
-/* An urgent request has its own schedule of hedges, and a long poll is slow on
- * purpose. So neither fans out. */
-static bool may_fan_out(const struct hf_endpoints *endpoints,
-                        const struct hf_retry_plan *plan, struct hf_time now)
-{
-    if (plan->is_urgent || plan->poll.ns ||
-        plan->hedge_after.ns == HF_SPAN_FOREVER.ns)
-        return false;
-    return endpoints->response_time.ns > SLOW_ANSWER.ns &&
-           endpoints->count > 1 && hf_time_reached(endpoints->fan_out_at, now);
-}
-
 void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
                     const struct hf_retry_plan *plan, struct hf_time now)
 {
@@ -53,22 +36,12 @@ void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
         .endpoints = endpoints,
         .plan = *plan,
         .first = endpoints->current,
-        .fans_out = may_fan_out(endpoints, plan, now),
         .began_at = now,
         .failed_at = HF_TIME_NEVER,
         .silent_since = HF_TIME_NEVER,
         .send_at = now,
         .give_up_at = hf_time_add(hf_time_add(now, plan->wait), plan->timeout),
     };
-    if (retry->fans_out)
-        endpoints->fan_out_at = hf_time_add(now, FAN_OUT_EVERY);
-}
-
-/* Return whether the request fans out, and has not done so completely. */
-static bool is_fan_out_pending(const struct hf_retry *retry)
-{
-    return retry->fans_out && retry->sent < retry->endpoints->count &&
-           retry->sent < HF_RETRY_SLOTS;
 }
 
 static bool has_open_attempt(const struct hf_retry *retry, size_t address)
@@ -110,33 +83,16 @@ static size_t pick_slot(const struct hf_retry *retry)
     return oldest;
 }
 
-/* Return the plan's delay for each silent address, less up to a quarter. */
-static struct hf_span hedge_delay(const struct hf_retry *retry)
+/* Return the longest delay between attempts that lets the request reach every
+ * address before it times out. */
+static struct hf_span longest_delay(const struct hf_retry *retry)
 {
-    struct hf_span delay = retry->plan.hedge_after;
+    size_t attempts =
+        retry->plan.is_renewal ? RENEWAL_ATTEMPTS_MIN : ATTEMPTS_MIN;
 
-    if (retry->plan.is_urgent || delay.ns == HF_SPAN_FOREVER.ns)
-        return delay;
-    if (count_silent(retry) >= SILENT_MANY &&
-        retry->sent < retry->endpoints->count)
-        return REMAINING_EVERY;
-    delay.ns -= delay.ns / 1000 * random_below(250, &retry->endpoints->random);
-    delay.ns *= count_silent(retry);
-    return delay;
-}
-
-/*
- * Return what becomes of the usual `delay` in a fan-out. The wait for the last
- * answer counts toward it, but this attempt must prove to be slow too. The
- * other hedges follow the first one at once.
- */
-static struct hf_span fan_out_delay(const struct hf_retry *retry,
-                                    struct hf_span delay)
-{
-    if (count_silent(retry) > 1)
-        return hf_span_ms(0);
-    delay.ns -= retry->endpoints->response_time.ns;
-    return hf_span_max(delay, SLOW_ANSWER);
+    if (attempts < retry->endpoints->count)
+        attempts = retry->endpoints->count;
+    return (struct hf_span){retry->plan.timeout.ns / (int64_t)attempts};
 }
 
 /*
@@ -146,20 +102,18 @@ static struct hf_span fan_out_delay(const struct hf_retry *retry,
 static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
 {
     const struct hf_retry_plan *plan = &retry->plan;
-    struct hf_span delay = hedge_delay(retry);
+    struct hf_span delay = plan->hedge_after;
     struct hf_span share = {plan->timeout.ns / HF_RETRY_SLOTS};
-    struct hf_span half = {plan->timeout.ns / 2};
-    struct hf_span usual = {2 * retry->endpoints->latency.ns};
 
-    if (is_fan_out_pending(retry))
-        return hf_time_add(now, fan_out_delay(retry, delay));
+    if (delay.ns == HF_SPAN_FOREVER.ns)
+        return HF_TIME_NEVER;
+    delay.ns -= delay.ns / 1000 * random_below(250, &retry->endpoints->random);
+    delay.ns *= count_silent(retry);
+    delay = hf_span_min(delay, longest_delay(retry));
     if (retry->sent >= retry->endpoints->count)
         delay = hf_span_max(delay, share);
     if (retry->sent > 1)
         return hf_time_add(now, delay);
-    /* Wait for at least twice the recent latency, up to half the timeout, so
-     * that a service that is merely slow does not get every request twice. */
-    delay = hf_span_max(delay, hf_span_min(usual, half));
     return hf_time_add(hf_time_add(now, plan->poll), delay);
 }
 
@@ -177,6 +131,7 @@ enum hf_retry_action hf_retry_next(struct hf_retry *retry, struct hf_time now,
         .sent_at = now,
     };
     retry->sent++;
+    retry->postpone_until = hf_time_add(now, longest_delay(retry));
     retry->silent_since = now;
     retry->send_at = hedge_at(retry, now);
     return HF_RETRY_SEND;
@@ -189,11 +144,13 @@ struct hf_time hf_retry_wake_at(const struct hf_retry *retry)
 
 void hf_retry_progressed(struct hf_retry *retry, struct hf_time at)
 {
-    if (retry->plan.is_urgent || count_silent(retry) > 1 ||
-        at.ns <= retry->silent_since.ns)
+    struct hf_time later;
+
+    if (count_silent(retry) > 1 || at.ns <= retry->silent_since.ns)
         return;
-    retry->send_at =
-        hf_time_add(retry->send_at, hf_time_since(at, retry->silent_since));
+    later = hf_time_add(retry->send_at, hf_time_since(at, retry->silent_since));
+    later = hf_time_min(later, retry->postpone_until);
+    retry->send_at = hf_time_max(retry->send_at, later);
     retry->silent_since = at;
 }
 
@@ -207,6 +164,7 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
     retry->attempts[slot].is_open = false;
     retry->silent_since = HF_TIME_NEVER;
     retry->failed_at = hf_time_min(retry->failed_at, now);
+    retry_after = hf_span_min(retry_after, RETRY_AFTER_MAX);
     retry->quiet_until =
         hf_time_max(retry->quiet_until, hf_time_add(now, retry_after));
     if (retry->sent % endpoints->count) {
@@ -229,19 +187,11 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
     retry->send_at = hf_time_min(hf_time_add(retry->quiet_until, pause), last);
 }
 
-void hf_retry_answered(struct hf_retry *retry, size_t slot,
-                       struct hf_span response_time, struct hf_time now)
+void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now)
 {
     struct hf_endpoints *endpoints = retry->endpoints;
     const struct hf_attempt *attempt = &retry->attempts[slot];
 
     endpoints->current = attempt->address % endpoints->count;
     endpoints->answered_at = now;
-    if (retry->plan.poll.ns)
-        return;
-    endpoints->latency = hf_time_since(now, attempt->sent_at);
-    endpoints->response_time = response_time;
-    /* The answer came before the fan-out, so leave that to the next request. */
-    if (is_fan_out_pending(retry))
-        endpoints->fan_out_at = now;
 }

@@ -2,7 +2,7 @@
 /*
  * Decides when and where to send a request to a service with several addresses,
  * and when to give up. The module does no I/O: the caller passes the time, and
- * does the sending.
+ * does the sending. The section "Failover" of docs/protocol.md has the numbers.
  *
  * - A request begins at the address that answered last.
  * - After a failure the next address is tried at once. When all have failed,
@@ -12,13 +12,10 @@
  *   dead one.
  * - The more addresses are silent, the likelier it is that the service is busy.
  *   So the delay before a hedge grows with their number, and has jitter. But
- *   every address gets an attempt well before the request times out.
+ *   every address gets an attempt before the request times out.
  * - The delay before the first hedge begins again when the attempt makes
  *   progress. So a client does not take its own slowness, or the sum of several
  *   short waits, for silence.
- * - A slow answer does not show whether that server or the whole service is
- *   slow. So the next hedge goes to all other addresses at once (a fan-out),
- *   and the fastest one gets the later requests.
  */
 #ifndef HF_BASE_RETRY_H
 #define HF_BASE_RETRY_H
@@ -40,11 +37,6 @@ struct hf_endpoints {
     uint64_t random; /* any seed, for the jitter */
     size_t current;  /* the address that answered last */
     struct hf_time answered_at;
-    /* How long the last answer took, not counting long polls. */
-    struct hf_span latency;
-    struct hf_span response_time; /* of that answer; see hf_retry_answered */
-    /* No request that begins before this time may fan out. */
-    struct hf_time fan_out_at;
 };
 
 struct hf_retry_plan {
@@ -60,11 +52,11 @@ struct hf_retry_plan {
      */
     struct hf_span retry_for;
     /* If an attempt has had no answer for this long, begin another attempt in
-     * parallel. The delay is longer if the service is known to be slow.
+     * parallel. The delay is shorter if `timeout` requires that.
      * HF_SPAN_FOREVER allows only one attempt at a time. */
     struct hf_span hedge_after;
-    /* Hedge at regular intervals, however many addresses are silent. */
-    bool is_urgent;
+    /* Fit more attempts into `timeout`, because a lock depends on it. */
+    bool is_renewal;
     /* Keep trying for at least this long, whatever happens. */
     struct hf_span wait;
     /* For a long poll: how long a healthy service may delay its answer. */
@@ -80,9 +72,8 @@ struct hf_retry {
         size_t address;
         struct hf_time sent_at;
     } attempts[HF_RETRY_SLOTS];
-    size_t first;  /* the address of the first attempt */
-    size_t sent;   /* the number of attempts so far */
-    bool fans_out; /* a hedge goes to all addresses that were not tried yet */
+    size_t first; /* the address of the first attempt */
+    size_t sent;  /* the number of attempts so far */
     struct hf_time began_at;
     struct hf_time failed_at; /* the time of the first failure */
     /* The service has asked us not to begin a new round before this time. */
@@ -90,6 +81,8 @@ struct hf_retry {
     /* Since when the delay before the next hedge has been running, or
      * HF_TIME_NEVER if `send_at` is due to a failure. */
     struct hf_time silent_since;
+    /* Progress does not move `send_at` beyond this time. */
+    struct hf_time postpone_until;
     struct hf_time send_at;
     struct hf_time give_up_at;
 };
@@ -114,8 +107,8 @@ enum hf_retry_action hf_retry_next(struct hf_retry *retry, struct hf_time now,
 struct hf_time hf_retry_wake_at(const struct hf_retry *retry);
 
 /*
- * Report that an open attempt made progress at the time `at`. Unless the plan
- * is urgent, that postpones the first hedge. A repeated report has no effect.
+ * Report that an open attempt made progress at the time `at`. That postpones
+ * the first hedge. A repeated report has no effect.
  */
 void hf_retry_progressed(struct hf_retry *retry, struct hf_time at);
 
@@ -128,11 +121,9 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
 
 /*
  * Report that the attempt in `slot` was answered, which ends the request. The
- * caller cancels the other attempts. `response_time` is how long the answer
- * took without the time for connecting. Pass 0 to prevent a fan-out.
+ * caller cancels the other attempts.
  */
-void hf_retry_answered(struct hf_retry *retry, size_t slot,
-                       struct hf_span response_time, struct hf_time now);
+void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now);
 
 /*
  * Return the pause after `rounds` (1 or more) failed rounds. It doubles from 50

@@ -227,9 +227,81 @@ def the_fifth_arbiter_is_asked_if_four_are_silent(scene):
 
 
 @case("L2")
-def slow_answers_of_busy_arbiters_cause_no_early_hedges(scene):
+def failover_allows_a_waiter_one_long_poll_for_all_silent_arbiters(scene):
+    def fall_silent(exchange):
+        is_waiting = scene.proxy.answered("acquire", 202)
+        return scene.proxy.silence() if is_waiting and exchange.index < 3 else exchange.forward()
+
+    scene.use_arbiters(4 * ARBITERS[:1])
+    scene.proxy.on("acquire", fall_silent)
+    rival = scene.take_over(scene.key)
+    client = scene.client(ttl=60)
+    client.begin(scene.key, wait=120)
+    until("the client waits", lambda: scene.proxy.answered("acquire", 202))
+    scene.give_back(scene.key, rival)
+    assert client.token(scene.key) == scene.holder_token(scene.key)
+
+
+@case("L1 L2")
+def failover_begins_no_round_early_while_an_attempt_is_open(scene):
+    scene.proxy.rule = lambda each: UNAVAILABLE if each.index else scene.proxy.silence()
+    scene.client(ttl=60).begin(scene.key)
+    [first, *_] = until("the client asks", scene.proxy.seen)
+    # The attempts are at least 3 s apart, and the request ends after 25 s.
+    time.sleep(25)
+    assert len(scene.proxy.seen(first.kind)) <= 9
+
+
+@case("L1 L2", BOTH)
+def failover_delays_a_start_by_at_most_5_s(scene):
+    def time_start(key):
+        client = scene.client(ttl=60)
+        began_at = time.monotonic()
+        client.hold(key, wait=60)
+        return time.monotonic() - began_at
+
+    for name, fault in ("dead", lambda: DROP), ("silent", scene.proxy.silence):
+        scene.proxy.rule = lambda each, fault=fault: each.forward() if each.index else fault()
+        # A busy machine adds delays of its own, so the best of five starts counts.
+        assert any(time_start(f"{scene.key}-{name}-{number}") <= 5 for number in range(5)), name
+
+
+@case("L2")
+def failover_takes_a_release_past_two_silent_arbiters(scene):
+    scene.use_arbiters(3 * ARBITERS[:1])
+    client = scene.client(ttl=60)
+    client.hold(scene.key)
+    scene.proxy.rule = lambda each: each.forward() if each.index == 2 else scene.proxy.silence()
+    assert client.release(scene.key) == "ok"
+    assert scene.take(scene.key)
+
+
+@case("L2 S5")
+def failover_leaves_an_arbiter_that_is_too_slow_to_confirm_a_grant(scene):
     def answer_late(exchange):
-        exchange.is_busy = True
+        answer = exchange.forward()
+        time.sleep(0 if exchange.index else 2.5)  # more than a third of the TTL
+        return answer
+
+    scene.proxy.rule = answer_late
+    assert scene.client(ttl=7).hold(scene.key) == scene.holder_token(scene.key)
+
+
+@case("L1")
+def failover_obeys_retry_after_up_to_4_s(scene):
+    def refuse_first_round(exchange):
+        exchange.retry_after = 3600 if exchange.number == 1 else 0
+        return UNAVAILABLE if exchange.number <= 2 else exchange.forward()
+
+    scene.proxy.on("acquire", refuse_first_round)
+    scene.client(ttl=60).hold(scene.key, wait=120)
+    first, _, third, *_ = scene.proxy.seen("acquire")
+    assert third.received_at - first.received_at >= 4
+
+
+@case("L2")
+def slow_answers_cause_no_early_hedges(scene):
+    def answer_late(exchange):
         time.sleep(2.5)
         return exchange.forward()
 

@@ -66,7 +66,7 @@ class Exchange:
         self.answer = None  # the answer that the client gets
         self.answered_at = None  # when the case's rule has returned that answer
         self.announces = handler.server.proxy.announces  # a rule may change it for this answer
-        self.is_busy = False  # a rule sets it to add the header Holdfast-Busy
+        self.retry_after = 0  # seconds; a rule sets it to add the header Retry-After
         self._arbiter = handler.server.arbiter
 
     def describe(self):
@@ -105,8 +105,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         head = f"HTTP/1.1 {status} -\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n"
         if exchange.announces is not None:
             head += f"Holdfast-Arbiters: {exchange.announces}\r\n"
-        if exchange.is_busy:
-            head += "Holdfast-Busy: 1\r\n"
+        if exchange.retry_after:
+            head += f"Retry-After: {exchange.retry_after}\r\n"
         self.wfile.write(f"{head}\r\n".encode() + body)
 
     do_GET = do_POST = do_PUT = do_DELETE = serve

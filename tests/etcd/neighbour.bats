@@ -394,29 +394,6 @@ END
     within 60 bad 200 GET locks
 }
 
-@test "an answer says whether its request has waited behind others" {
-    serve
-    answers 200 GET /v1/locks
-    lacks "$D/headers" Holdfast-Busy
-    # Connect first, because a request that is queued for 5 s is refused.
-    python3 - "$D" "$port" "${etcd_pid[one/0]}" <<'END'
-import http.client, os, signal, ssl, sys, time
-folder, port, etcd = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
-tls = ssl.create_default_context(cafile=f"{folder}/ca.pem")
-tls.verify_flags = ssl.VERIFY_DEFAULT
-tls.load_cert_chain(f"{folder}/spiffe.pem", f"{folder}/key.pem")
-connections = [http.client.HTTPSConnection("localhost", port, context=tls) for _ in range(8)]
-for connection in connections:
-    connection.connect()
-os.kill(etcd, signal.SIGSTOP)
-for connection in connections:  # Two lists take all seats of their identity.
-    connection.request("GET", "/v1/locks")
-time.sleep(1.5)
-os.kill(etcd, signal.SIGCONT)
-assert "1" in [each.getresponse().getheader("Holdfast-Busy") for each in connections]
-END
-}
-
 @test "a list skips hidden keys in full pages, whatever its limit" {
     echo '{reserves: [pay/*], allow: ["unix:'"$(id -u)"'"]}' >"$D/classes/pay.yaml"
     serve

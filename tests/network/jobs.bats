@@ -133,17 +133,6 @@ END
     ends "$started" 0
 }
 
-@test "a job leaves an address that answers just before a hedge is due" {
-    serve
-    echo 2.8 >delay
-    holds job --store=$RELAYED,$DIRECT --slots=2 --one-per-host
-    "${IN[@]}" ss -Htnp state established | grep '"lockrun' >connections
-    grep -F 127.0.0.1:7420 connections
-    [ "$(grep -cF 127.0.0.1:7421 connections)" = 0 ]
-    touch job.end
-    ends "$started" 0
-}
-
 @test "a job starts although the first IP address of a name is silent" {
     serve
     touch several cut

@@ -316,7 +316,7 @@ static void a_job_survives_slow_answers(void **state)
     }
 }
 
-static void answers_of_ten_seconds_cost_no_extra_requests(void **state)
+static void answers_of_ten_seconds_cost_at_most_two_hedges(void **state)
 {
     (void)state;
     begin(2, 60000);
@@ -327,8 +327,7 @@ static void answers_of_ten_seconds_cost_no_extra_requests(void **state)
     hf_session_release(world.session, now(), wall);
     assert_int_equal(run(60000), HF_SESSION_RELEASED);
     assert_int_equal(hf_session_error(world.session)->code, HF_ERR_OK);
-    assert_int_equal(world.requests[0], 31);
-    assert_int_equal(world.requests[1], 0);
+    assert_in_range(world.requests[0] + world.requests[1], 31, 3 * 31);
 }
 
 static void a_job_survives_a_blackout_at_any_moment(void **state)
@@ -494,15 +493,15 @@ static void progress_restarts_the_delay_before_a_hedge(void **state)
     assert_int_equal(run(1110), HF_SESSION_GRANTED);
 }
 
-static void progress_does_not_delay_the_hedge_of_a_release(void **state)
+static void progress_leaves_a_release_time_for_every_address(void **state)
 {
     (void)state;
-    hold(3, 60000);
-    world.faults[0] = SILENT;
+    hold(3, 10000);
+    world.faults[0] = world.faults[1] = SILENT;
     hf_session_release(world.session, now(), wall);
     assert_int_equal(run(2900), HF_SESSION_NO_EVENT);
     world.flights[0].call->progressed_at = now();
-    assert_int_equal(run(1110), HF_SESSION_RELEASED);
+    assert_int_equal(run(3800), HF_SESSION_RELEASED);
 }
 
 static void a_waiter_leaves_a_silent_arbiter(void **state)
@@ -591,91 +590,13 @@ static void a_job_leaves_an_arbiter_that_is_too_slow_to_start_it(void **state)
     assert_int_equal(run(60000), HF_SESSION_GRANTED);
 }
 
-/* These answers are too fast for a hedge, but too slow for this TTL. */
+/* These answers are too fast for the usual hedge, but too slow for this TTL. */
 static void a_job_with_a_short_ttl_leaves_a_slightly_slow_arbiter(void **state)
 {
     (void)state;
     begin(2, 2000);
     world.extra_delays[0] = 700;
     assert_int_equal(run(60000), HF_SESSION_GRANTED);
-}
-
-/* Send a request that must succeed, and return how long it has taken. */
-static int64_t time_request(enum hf_request_kind kind)
-{
-    struct hf_request request = {.kind = kind, .session.id = "1"};
-    int64_t began = world.now;
-
-    ask(&request);
-    assert_int_not_equal(request.answer, HF_ANSWER_FAILED);
-    hf_request_clear(&request);
-    return world.now - began;
-}
-
-static void one_slow_answer_leads_to_the_fastest_arbiter(void **state)
-{
-    (void)state;
-    for (int64_t delay = 1100; delay < 9000; delay += 100) {
-        begin(3, 60000);
-        world.extra_delays[0] = world.extra_delays[1] = delay;
-        assert_int_equal(time_request(HF_REQUEST_DESCRIBE), delay + 1);
-        assert_int_equal(time_request(HF_REQUEST_SHOW), 1001);
-        assert_int_equal(time_request(HF_REQUEST_SHOW), 1);
-    }
-}
-
-static void a_write_fans_out_when_two_waits_add_up_to_its_delay(void **state)
-{
-    (void)state;
-    begin(3, 60000);
-    world.extra_delays[0] = world.extra_delays[1] = 2500;
-    assert_int_equal(time_request(HF_REQUEST_EXPECT), 2501);
-    assert_in_range(time_request(HF_REQUEST_EXPECT), 1001, 1501);
-}
-
-static void an_unused_fan_out_is_left_to_the_next_request(void **state)
-{
-    (void)state;
-    begin(3, 60000);
-    world.extra_delays[0] = 1400;
-    assert_int_equal(time_request(HF_REQUEST_EXPECT), 1401);
-    assert_int_equal(time_request(HF_REQUEST_EXPECT), 1401);
-    assert_int_equal(world.requests[1] + world.requests[2], 0);
-    assert_int_equal(time_request(HF_REQUEST_SHOW), 1001);
-}
-
-static void a_slow_service_gets_one_fan_out_in_15_seconds(void **state)
-{
-    (void)state;
-    begin(3, 60000);
-    world.delay = 2500;
-    while (world.now < START + 60000)
-        assert_int_equal(time_request(HF_REQUEST_EXPECT), 2500);
-    assert_int_equal(world.requests[0], 24);
-    assert_int_equal(world.requests[1], 4);
-    assert_int_equal(world.requests[2], 4);
-}
-
-static void a_queued_handshake_causes_no_fan_out(void **state)
-{
-    (void)state;
-    begin(3, 60000);
-    world.delay = 2900;
-    assert_int_equal(run(2500), HF_SESSION_NO_EVENT);
-    world.flights[0].call->progressed_at = now();
-    assert_int_equal(run(60000), HF_SESSION_GRANTED);
-    assert_int_equal(world.requests[1] + world.requests[2], 0);
-}
-
-static void an_answer_that_load_has_delayed_causes_no_fan_out(void **state)
-{
-    (void)state;
-    begin(3, 60000);
-    world.delay = 2900;
-    assert_int_equal(run(2500), HF_SESSION_NO_EVENT);
-    world.flights[0].call->was_delayed = true;
-    assert_int_equal(run(60000), HF_SESSION_GRANTED);
-    assert_int_equal(world.requests[1] + world.requests[2], 0);
 }
 
 static void two_slow_handshakes_do_not_delay_the_third_attempt(void **state)
@@ -726,7 +647,7 @@ static void every_address_is_tried_before_the_request_times_out(void **state)
             at = hf_retry_wake_at(&retry);
             assert_int_equal(hf_retry_next(&retry, at, &slot), HF_RETRY_SEND);
         }
-        assert_in_range(at.ns / 1000000, 9000, 12000 + 500 * (count - 3));
+        assert_in_range(at.ns / 1000000, 9000, 25000 - 25000 / count);
     }
 }
 
@@ -777,7 +698,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_job_survives_slow_answers),
-        cmocka_unit_test(answers_of_ten_seconds_cost_no_extra_requests),
+        cmocka_unit_test(answers_of_ten_seconds_cost_at_most_two_hedges),
         cmocka_unit_test(a_job_survives_a_blackout_at_any_moment),
         cmocka_unit_test(without_answers_the_job_ends_on_time),
         cmocka_unit_test(a_client_stays_with_the_address_that_answered),
@@ -789,7 +710,7 @@ int main(void)
         cmocka_unit_test(a_name_with_silent_connections_is_tried_often),
         cmocka_unit_test(a_name_that_accepts_no_connection_is_tried_often),
         cmocka_unit_test(progress_restarts_the_delay_before_a_hedge),
-        cmocka_unit_test(progress_does_not_delay_the_hedge_of_a_release),
+        cmocka_unit_test(progress_leaves_a_release_time_for_every_address),
         cmocka_unit_test(a_waiter_leaves_a_silent_arbiter),
         cmocka_unit_test(an_approval_is_never_sent_twice),
         cmocka_unit_test(a_refusal_outweighs_a_dead_address),
@@ -798,12 +719,6 @@ int main(void)
         cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
         cmocka_unit_test(a_job_leaves_an_arbiter_that_is_too_slow_to_start_it),
         cmocka_unit_test(a_job_with_a_short_ttl_leaves_a_slightly_slow_arbiter),
-        cmocka_unit_test(one_slow_answer_leads_to_the_fastest_arbiter),
-        cmocka_unit_test(a_write_fans_out_when_two_waits_add_up_to_its_delay),
-        cmocka_unit_test(an_unused_fan_out_is_left_to_the_next_request),
-        cmocka_unit_test(a_slow_service_gets_one_fan_out_in_15_seconds),
-        cmocka_unit_test(a_queued_handshake_causes_no_fan_out),
-        cmocka_unit_test(an_answer_that_load_has_delayed_causes_no_fan_out),
         cmocka_unit_test(two_slow_handshakes_do_not_delay_the_third_attempt),
         cmocka_unit_test(a_second_transport_finds_the_arbiter_by_its_address),
         cmocka_unit_test(every_address_is_tried_before_the_request_times_out),

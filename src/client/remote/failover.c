@@ -166,19 +166,6 @@ static bool is_refusal(const struct hf_error *error)
     return error->code && error->code != HF_ERR_UNAVAILABLE;
 }
 
-/* Return how long the answer in this slot has taken on an open connection. If
- * load has delayed it, return 0, because a fan-out would add to that load. */
-static struct hf_span response_time(const struct hf_failover *failover,
-                                    size_t slot, struct hf_time now)
-{
-    const struct hf_http_call *call = &failover->calls[slot];
-    struct hf_time began_at = failover->retry.attempts[slot].sent_at;
-
-    if (call->was_delayed)
-        return hf_span_ms(0);
-    return hf_time_since(now, hf_time_max(began_at, call->progressed_at));
-}
-
 /* Handle the finished call in this slot. Returns true if that finishes the
  * whole request. */
 static bool handle_finished_call(struct hf_failover *failover, size_t slot,
@@ -210,8 +197,7 @@ static bool handle_finished_call(struct hf_failover *failover, size_t slot,
             outcome != ANSWERED &&
             (call->status != 503 || call->error.code != HF_ERR_OVERLOADED);
     if (outcome == ANSWERED) {
-        hf_retry_answered(&failover->retry, slot,
-                          response_time(failover, slot, now), now);
+        hf_retry_answered(&failover->retry, slot, now);
         if (failover->is_probing) {
             hf_failover_begin(failover, now);
             return false;

@@ -49,7 +49,6 @@ struct hf_http_call {
     int status;
     struct hf_buf answer;
     struct hf_span retry_after; /* from Retry-After; 0 without that header */
-    bool was_delayed;           /* the answer has the header HF_BUSY_HEADER */
     struct hf_error error;
 };
 

@@ -603,7 +603,6 @@ static void handle_answer(struct transfer *transfer)
 {
     struct host *host = transfer->host;
     curl_off_t after = 0;
-    struct curl_header *busy;
     long status = 0;
     char *ip = NULL;
 
@@ -611,9 +610,6 @@ static void handle_answer(struct transfer *transfer)
     curl_easy_getinfo(transfer->easy, CURLINFO_RETRY_AFTER, &after);
     curl_easy_getinfo(transfer->easy, CURLINFO_PRIMARY_IP, &ip);
     transfer->call->status = (int)status;
-    transfer->call->was_delayed =
-        curl_easy_header(transfer->easy, HF_BUSY_HEADER, 0, CURLH_HEADER, -1,
-                         &busy) == CURLHE_OK;
     if (after > 0 && after <= UINT16_MAX)
         transfer->call->retry_after = hf_span_ms(1000 * after);
     /* If the remembered IP address has worked, keep using it, so that its

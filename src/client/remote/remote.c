@@ -134,15 +134,17 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
         /* Even a read may have to wait here, because it is the first request of
          * a job, and all hosts begin their handshakes in the same second. */
         plan.hedge_after = HEDGE_WRITE;
-        /* A release must reach a third arbiter before its lease has ended. */
-        plan.is_urgent = request->kind == HF_REQUEST_RELEASE;
         break;
     case HF_RETRIES_LEASE:
+        plan.is_renewal = true;
+        plan.hedge_after = HEDGE_WRITE;
+        /* An answer that takes a third of the TTL confirms no grant. */
+        if (request->in.renew.ttl.ns)
+            plan.hedge_after = hf_span_min(
+                HEDGE_WRITE, (struct hf_span){request->in.renew.ttl.ns / 6});
         if (!request->needed_by.ns)
             break;
         plan.timeout = hf_span_max(left, RENEW_TIMEOUT_MIN);
-        plan.hedge_after.ns = plan.timeout.ns / HF_RETRY_SLOTS;
-        plan.is_urgent = true;
         /* Try each address only once. The session has to learn of a failure,
          * and schedules the retry itself. */
         plan.retry_for.ns = 0;
@@ -270,10 +272,6 @@ static void remote_submit(struct hf_transport *transport,
     if (request->kind == HF_REQUEST_ACQUIRE &&
         request->in.acquire.run.may_repeat && remote->files->read_owner_id)
         remote->files->read_owner_id(remote->sys, request->in.acquire.owner_id);
-    if (request->kind == HF_REQUEST_RENEW && request->in.renew.tries_next)
-        remote->http->endpoints.current =
-            (remote->http->endpoints.current + 1) %
-            remote->http->endpoints.count;
     begin_attempts(flight, hf_span_ms(0), now);
     advance_flight(remote, flight, now);
 }

@@ -214,11 +214,7 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
     if (session->state != VERIFYING)
         session->renew.in.renew.block_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
-    /* In the state VERIFYING, the job cannot start until a renewal is answered
-     * before the next one is due. If at least two renewals have been slow, try
-     * the next arbiter, which may be faster. */
-    session->renew.in.renew.tries_next =
-        session->state == VERIFYING && session->hold.slow_renewals > 1;
+    session->renew.in.renew.ttl = session->lease.deadline.ttl;
     if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)
         session->renew.needed_by = hf_lease_next_deadline(&session->lease);
     if (session->state != ACQUIRING) {

@@ -75,7 +75,6 @@ static void take_answer(struct sim_client *client,
               connection->socket->remote->name, packet->status, packet->data);
     call->status = packet->status;
     call->retry_after = hf_span_ms(1000 * packet->retry_after_s);
-    call->was_delayed = packet->was_delayed;
     (void)hf_buf_add(&call->answer, packet->data, packet->size);
     call->conn = NULL;
     connection->call = NULL;

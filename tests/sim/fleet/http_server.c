@@ -177,8 +177,6 @@ void http_server_answer(struct hf_exchange *exchange, int status,
     for (; headers && headers->name; headers++) {
         if (strcmp(headers->name, "Retry-After") == 0)
             packet->retry_after_s = (int)strtol(headers->value, NULL, 10);
-        if (strcmp(headers->name, HF_BUSY_HEADER) == 0)
-            packet->was_delayed = true;
     }
     socket_send(connection->socket, packet);
     if (is_finished(connection))

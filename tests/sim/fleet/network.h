@@ -32,7 +32,6 @@ struct packet {
     int32_t stream;
     int status;
     int retry_after_s;
-    bool was_delayed; /* The answer has the header HF_BUSY_HEADER. */
     /* A static string: the path of a gRPC call, or the reason for a failure. */
     const char *text;
     size_t size;

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 
 from ._clock import now, to_ms
 from ._core import CLEAN_UP_LIMIT, Core
-from ._endpoint import HEDGE_AFTER, Answer, Members, Request
+from ._endpoint import TIME_LIMIT, Answer, Members, Request
 from ._errors import Busy, Duplicate, Holder, HoldfastError, Invalid, LockLost, Unavailable
 from ._lease import Hold, Lease
 from ._period import Run
@@ -70,7 +70,7 @@ class Leases:
         self._leases: list[Lease] = []
         self._choosing = asyncio.Lock()
 
-    async def join(self, key: str, avoid: set[Lease], hedge_after: float) -> tuple[Lease, bool]:
+    async def join(self, key: str, avoid: set[Lease], limit: float) -> tuple[Lease, bool]:
         """Makes the caller a user of a lease that has room for the key and is not in `avoid`.
 
         Returns the lease, and whether it was opened for this key.
@@ -85,7 +85,7 @@ class Leases:
                 if lease not in avoid and lease.join(key):
                     return lease, False
             request = Request("POST", "sessions", lambda: {**self._members, "for_key": key}, fits)
-            request.hedge_after = hedge_after
+            request.limit = limit
             answer = await self._core.transport.call(request)
             self._leases.append(Lease(self._core, answer.members, answer.sent_at, key))
             return self._leases[-1], True
@@ -104,7 +104,7 @@ class Acquisition:
         self._ttl = wanted.ttl
         self._wait_until = -math.inf
         # A short timeout must leave time to get past an arbiter that is silent.
-        self._hedge_after = min(((wanted.timeout or math.inf) + ANSWER_ALLOWANCE) / 3, HEDGE_AFTER)
+        self._limit = min((wanted.timeout or math.inf) + ANSWER_ALLOWANCE, TIME_LIMIT)
         self._queued: Answer | None = None  # the last answer that said to go on waiting
         self._other_clusters: set[Lease] = set()
         # The grant id is a random id by which the arbiters recognize copies of one request.
@@ -127,7 +127,7 @@ class Acquisition:
     async def run(self) -> Hold:
         asked_at, timeout = self._asked_at, self._wanted.timeout
         if timeout != 0:
-            rules = await self._core.describe(self._wanted.lock_class, self._hedge_after)
+            rules = await self._core.describe(self._wanted.lock_class, self._limit)
             self._ttl = self._ttl or rules["ttl_default_ms"] / 1000
             longest = rules.get("wait_max_ms", 0) / 1000
             self._wait_until = asked_at + (longest if timeout is None else min(timeout, longest))
@@ -163,11 +163,11 @@ class Acquisition:
         self._lease = None
         if self._leases:
             self._lease, self._is_new_lease = await self._leases.join(
-                key, self._other_clusters, self._hedge_after
+                key, self._other_clusters, self._limit
             )
             self._ttl = self._lease.ttl
         request = Request("POST", f"locks/{key}", self._members, self._fits)
-        request.hedge_after = self._hedge_after
+        request.limit = self._limit
         first_sent_at = now()  # S4
         answer = None
         try:

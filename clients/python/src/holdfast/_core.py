@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from ._arbiters import Arbiters
 from ._clock import now
-from ._endpoint import Answer, Members, Request
+from ._endpoint import TIME_LIMIT, Answer, Members, Request
 from ._errors import Closed, HoldfastError, Invalid, Unavailable
 from ._log import BackgroundLog
 from ._sync import Result
@@ -188,7 +188,7 @@ class Core:
         task.add_done_callback(self._tasks.discard)
         return task
 
-    async def describe(self, name: str, hedge_after: float) -> Members:
+    async def describe(self, name: str, limit: float) -> Members:
         """Returns the settings of a class, from the cache or from an arbiter."""
         known = self._classes.get(name)
         if known is None or now() - known.sent_at > _CLASS_LIFETIME:
@@ -198,7 +198,7 @@ class Core:
                     f"classes/{name}",
                     dict,
                     lambda answer: answer.status == 200 and "ttl_default_ms" in answer.members,
-                    hedge_after=hedge_after,
+                    limit=limit,
                 )
             )
         return known.members
@@ -211,7 +211,7 @@ class Core:
         If that fails and `session_ended` is given, the request is repeated in the background until
         the session has ended, because its renewals would keep the key taken (L7).
         """
-        request.hedge_after = min(request.hedge_after, limit / 4)
+        request.limit = limit
         try:
             async with asyncio.timeout(limit):
                 return await self.transport.call(request)
@@ -223,6 +223,7 @@ class Core:
             raise
 
     async def _insist(self, request: Request, session_ended: asyncio.Event) -> None:
+        request.limit = TIME_LIMIT
         while not session_ended.is_set():
             await asyncio.sleep(1)
             with suppress(HoldfastError):

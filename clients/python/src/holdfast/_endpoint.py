@@ -20,6 +20,7 @@ Members = dict[str, Any]
 
 SEND_ERRORS = (httpx.HTTPError, OSError, ConfigError)  # what a failed attempt raises
 HEDGE_AFTER = 4.0  # seconds
+TIME_LIMIT = 25.0  # seconds to wait if no arbiter answers at all
 _IDLE_CONNECTIONS_MAX = 256
 # How many connections to one address are opened at a time. Hundreds of TLS handshakes at once
 # would all time out together, and would delay the renewals.
@@ -57,6 +58,8 @@ class Request:
     """How many seconds the arbiter may delay its answer to a waiter."""
     hedge_after: float = HEDGE_AFTER
     """If there is no answer this many seconds after `poll`, the next arbiter is asked too."""
+    limit: float = TIME_LIMIT
+    """If there is no answer this many seconds after `poll`, the request fails."""
     is_renewal: bool = False
     """A renewal never queues for a connection, and fails when each address has failed once."""
     has_strays: bool = field(default=False, init=False)

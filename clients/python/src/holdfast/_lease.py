@@ -14,10 +14,10 @@ from functools import partial
 
 from ._clock import now
 from ._core import CLEAN_UP_LIMIT, Core
-from ._endpoint import Answer, Members, Request
+from ._endpoint import TIME_LIMIT, Answer, Members, Request
 from ._errors import HoldfastError, LockLost, Revoked, Unavailable
 from ._log import logger
-from ._transport import RETRY_FOR, TIME_LIMIT, answers_release, has_ttl, is_done
+from ._transport import RETRY_FOR, answers_release, has_ttl, is_done
 
 _HOLDS_MAX = 500  # L8
 _HOLD_BYTES = 100
@@ -306,7 +306,8 @@ class Lease:
             return answer.status == 200 and has_ttl(answer) and len(listed) == len(holds)
 
         request = Request("PUT", f"sessions/{self.id}", lambda: members, fits, is_renewal=True)
-        request.hedge_after = min(max(left / 8, 0.1), request.hedge_after)
+        request.hedge_after = min(self.ttl / 6, request.hedge_after)
+        request.limit = max(left, 1)
         try:
             self._renewed(holds, await self.core.transport.call(request))
         except Revoked as error:  # S9

@@ -15,14 +15,13 @@ from ._errors import BY_CODE, HoldfastError, Revoked, Unavailable
 from ._log import BackgroundLog
 
 RETRY_FOR = 10.0  # seconds for which failures are retried; longer than the restart of an arbiter
-TIME_LIMIT = 25.0  # seconds to wait if no arbiter answers at all
 _BACKOFF_FIRST = 0.05
 _BACKOFF_MAX = 2.0
 _RETRY_AFTER_MAX = 4.0
-# Once this many arbiters are silent, the remaining ones are asked at short intervals. With growing
-# delays, the request would time out before that.
-_SILENT_MANY = 3
-_REMAINING_EVERY = 0.5
+_HEDGE_AFTER_MIN = 0.6  # longer than a first 202 takes
+# How many attempts at least must fit into the time limit of a request.
+_ATTEMPTS_MIN = 3
+_RENEWAL_ATTEMPTS_MIN = 8
 # The program may have given the usual generator the same seed on all hosts.
 _random = random.SystemRandom()
 
@@ -69,11 +68,13 @@ class _Call:
         self._transport = transport
         self._arbiters = transport.arbiters
         self._request = request
-        self._began = self._next_at = now()
+        self._next_at = now()
+        self._retry_until = math.inf  # set by the first failure
+        self._quiet_until = 0.0  # an arbiter has asked us not to begin a round before this time
         self._previous: Endpoint | None = None  # where the last attempt was sent
         # The attempts in progress, each with its endpoint.
         self._open: dict[asyncio.Task[Answer], Endpoint] = {}
-        self._failures = 0  # in this round
+        self._asked = 0  # the number of attempts in this round
         self._backoff = _BACKOFF_FIRST
         self._has_401 = False
         # The endpoints that have sent a refusal that needs a majority (L11).
@@ -82,7 +83,7 @@ class _Call:
         self._code = ""
 
     async def run(self) -> Answer:
-        limit = self._began + self._request.poll + TIME_LIMIT
+        limit = now() + self._request.poll + self._request.limit
         try:
             while now() < limit and (self._open or self._next_at < math.inf):
                 if now() >= self._next_at:
@@ -105,22 +106,32 @@ class _Call:
     def _start(self) -> None:
         if self._open:
             self._arbiters.note_unanswered()
+        # An arbiter to which a waiter is new answers at once.
+        poll = 0 if self._previous else self._request.poll
+        self._asked = self._asked % len(self._arbiters.endpoints) + 1
         endpoint = self._previous = self._arbiters.after(self._previous)
         self._causes.setdefault(endpoint.address, "no answer")
         self._open[asyncio.create_task(self._arbiters.send(endpoint, self._request))] = endpoint
-        self._next_at = now() + self._request.poll + self._hedge_delay()
+        self._next_at = now() + poll + self._hedge_delay()
 
     def _hedge_delay(self) -> float:
         """Returns how long the open attempts may stay unanswered before the next one begins.
 
         The more arbiters are silent, the likelier it is that they are busy, so the delay grows.
         """
-        if self._request.is_renewal:
-            return self._request.hedge_after
         silent = len(set(self._open.values()))
-        if silent >= _SILENT_MANY and len(self._causes) < len(self._arbiters.endpoints):
-            return _REMAINING_EVERY
-        return silent * self._request.hedge_after * _random.uniform(0.75, 1)
+        delay = silent * self._request.hedge_after * _random.uniform(0.75, 1)
+        delay = min(delay, self._longest_delay())
+        if len(self._causes) >= len(self._arbiters.endpoints):
+            return max(delay, self._request.limit / 8)
+        return delay
+
+    def _longest_delay(self) -> float:
+        """Returns the longest delay that lets the request reach every address within its limit."""
+        count = len(self._arbiters.endpoints)
+        if self._request.is_renewal:
+            return self._request.limit / max(count, _RENEWAL_ATTEMPTS_MIN)
+        return max(self._request.limit / max(count, _ATTEMPTS_MIN), _HEDGE_AFTER_MIN)
 
     async def _wait(self, seconds: float) -> set[asyncio.Task[Answer]]:
         if not self._open:
@@ -162,6 +173,7 @@ class _Call:
             detail = f"an answer with status {answer.status} is not from an arbiter"
         elif answer.status == 401 and not self._has_401:
             self._has_401 = True
+            self._asked -= 1  # not counted, so that new credentials always get an attempt (L9)
             for each in self._arbiters.endpoints:
                 each.reconnect()
             self._next_at = now()
@@ -193,16 +205,17 @@ class _Call:
         self._causes[endpoint.address] = cause
         self._transport.last_failure = f"{endpoint.address}: {cause}"
         self._transport.log.write(logging.DEBUG, self._transport.last_failure)
-        self._failures += 1
-        if self._failures < len(self._arbiters.endpoints):
+        self._retry_until = min(self._retry_until, now() + RETRY_FOR)
+        self._quiet_until = max(self._quiet_until, now() + min(retry_after, _RETRY_AFTER_MAX))
+        if self._asked < len(self._arbiters.endpoints):
             self._next_at = now()
-            return
-        self._failures = 0
-        if not self._request.is_renewal and now() - self._began < RETRY_FOR:
-            pause = min(retry_after, _RETRY_AFTER_MAX) + self._backoff * _random.uniform(0.5, 1)
-            self._next_at = min(now() + pause, self._began + RETRY_FOR)
+        elif self._open:  # the failed address is no longer silent
+            self._next_at = min(self._next_at, now() + self._hedge_delay())
+        elif not self._request.is_renewal and now() < self._retry_until:
+            pause = self._backoff * _random.uniform(0.5, 1)
+            self._next_at = min(self._quiet_until + pause, self._retry_until)
             self._backoff = min(2 * self._backoff, _BACKOFF_MAX)
-        elif not self._open:
+        else:
             self._next_at = math.inf
 
 
