@@ -37,6 +37,9 @@
  * get a free key from another arbiter.
  */
 #define WAIT_LIMIT (12 * SECOND)
+/* The same with four or five arbiters. If all others are silent, a client asks
+ * the last one after 19 s, instead of the third after 12 s. */
+#define WAIT_LIMIT_MANY_ARBITERS (19 * SECOND)
 /* The stricter limit on a wait that applies while there is no fault at all. */
 #define WAIT_LIMIT_FAULT_FREE (3 * SECOND)
 /*
@@ -206,8 +209,9 @@ void checker_gives_up(const struct run *run, const struct hf_error *error)
 
 static int64_t wait_limit(const struct run *run)
 {
-    return paths_fault_free_since() <= run->asked_at ? WAIT_LIMIT_FAULT_FREE
-                                                     : WAIT_LIMIT;
+    if (paths_fault_free_since() <= run->asked_at)
+        return WAIT_LIMIT_FAULT_FREE;
+    return fleet.plan.server_count > 3 ? WAIT_LIMIT_MANY_ARBITERS : WAIT_LIMIT;
 }
 
 /*
