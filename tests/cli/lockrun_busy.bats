@@ -158,30 +158,9 @@ teardown() { lockrun_teardown; }
     begins -w forever --verbose -- touch ran
     watcher=$started
     within 10 grep -q 'waiting: t/n/k is held by .* note "first"' err
-    # --watch checks every second, but prints nothing while the holder stays the same.
-    sleep 2.2
+    ends a "$first"
+    ended "$watcher"
     [ "$(grep -c 'waiting: ' err)" = 1 ]
-    ends a "$first"
-    ended "$watcher"
-    [ "$status" = 0 ]
-    [ -e ran ]
-}
-
-@test "-w with --verbose prints the next holder, too" {
-    holds a t/n/k --note first
-    first=$started
-    mkfifo next.ready next.end
-    starts next --key t/n/k -w 60 --note second -- sh -c 'echo >next.ready; read -r x <next.end'
-    next=$started
-    within 10 says '"waiting":1,' lockctl show t/n/k --json
-    begins -w forever --verbose -- touch ran
-    watcher=$started
-    within 10 grep -q 'note "first"' err
-    ends a "$first"
-    read -r _ <next.ready
-    within 10 grep -q 'waiting: t/n/k is held by .* note "second"' err
-    echo >next.end
-    ended "$watcher"
     [ "$status" = 0 ]
     [ -e ran ]
 }

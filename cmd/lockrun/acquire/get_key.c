@@ -41,6 +41,19 @@ void run_choose_key(struct run *run)
     say_step(&run->say, "class %s, key %s", run->fsm.rules.name, key);
 }
 
+/* With --verbose, names the holder that makes us wait. It may be NULL. */
+static void say_holder(const struct run *run, const struct hf_hold_info *holder)
+{
+    struct hf_buf text = HF_BUF_INIT(BUSY_BYTES_MAX);
+
+    if (!holder || !run->options->is_verbose)
+        return;
+    busy_describe(holder, run->sys, &text);
+    say(&run->say, "waiting: %s %s", run->fsm.key,
+        text.data ? text.data : "is held");
+    hf_buf_clear(&text);
+}
+
 /* ---- slots --------------------------------------------------------------- */
 
 void run_list_slots(struct run *run)
@@ -99,6 +112,7 @@ void run_report_waiting_for_slot(struct run *run)
     const struct hf_hold_info *blocker = &run->fsm.slots.blocker;
 
     say_step(&run->say, "waiting for a slot of %s", run->fsm.slots.key);
+    say_holder(run, blocker->key[0] ? blocker : NULL);
     run_event_busy(run, EVENT_WAITING, blocker->key[0] ? blocker : NULL);
 }
 
@@ -114,14 +128,7 @@ void run_report_turn_lost(struct run *run)
 
 void run_wait_for_store(struct run *run)
 {
-    struct hf_time at = HF_TIME_NEVER;
-
-    if (fsm_is_acquiring(&run->fsm) && run->fsm.has_begun_waiting &&
-        run->options->is_verbose) {
-        watch_tick(&run->watch, &run->store, run->fsm.key, run->sys, &run->say);
-        at = run->watch.next_at;
-    }
-    run_wait(run, at);
+    run_wait(run, HF_TIME_NEVER);
     run_take_signal(run);
 }
 
@@ -147,6 +154,7 @@ void run_report_waiting(struct run *run)
     const struct hf_hold_info *holder = fsm_first_blocker(&run->fsm);
 
     say_step(&run->say, "waiting for %s", run->fsm.key);
+    say_holder(run, holder);
     /* Report the holder that blocked us when we joined the queue. */
     if (holder ||
         hf_session_busy(run->fsm.session)->out.acquire.blockers.waiting)

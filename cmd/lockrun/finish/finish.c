@@ -31,7 +31,6 @@ void run_finish(struct run *run)
     const struct outcome *outcome = &run->fsm.outcome;
     int number;
 
-    watch_stop(&run->watch);
     report_output(run, outcome->status);
     if (run->fsm.transport)
         close_store(run);

@@ -12,7 +12,6 @@
 #include "base/sys.h"
 #include "client/open.h"
 #include "cmd/lockrun/fsm/fsm.h"
-#include "cmd/lockrun/holder/watch.h"
 #include "cmd/lockrun/messages/event.h"
 #include "cmd/lockrun/messages/say.h"
 #include "cmd/lockrun/process/hooks.h"
@@ -35,7 +34,6 @@ struct run {
     struct program program;
     struct signals signals;
     struct hf_open_options store;
-    struct watch watch;
     struct hf_hold_info outer; /* the hold of an outer lockrun (nested.h) */
     struct state_writer state_writer;
     struct job job;

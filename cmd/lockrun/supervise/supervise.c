@@ -427,7 +427,6 @@ void run_start_job(struct run *run)
 {
     int number;
 
-    watch_stop(&run->watch);
     run_print_store_notice(run);
     /* This may reap children, so it must precede job_init, which lists them. */
     number = take_ending_signal(&run->signals);
