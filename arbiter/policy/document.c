@@ -16,6 +16,7 @@
  * rule that a newer arbiter has written. */
 static const struct hf_field class_fields[] = {
     HF_CLASS_FIELDS,
+    HF_CLASS_MEMBER("one_per_host", one_per_host, BOOL),
     HF_CLASS_MEMBER("hold_min_ms", retired.hold_min_ms, I64),
     HF_CLASS_MEMBER("duplicate_window_ms", retired.duplicate_window_ms, I64),
     HF_CLASS_MEMBER("has_hold_max", retired.has_hold_max, BOOL),

@@ -175,9 +175,8 @@ static enum hf_err add_slots(struct hf_transport *transport, const char *key,
     if (!err) {
         for (unsigned slot = 1; slot <= slots.count; slot++)
             free_count += !slots_holder(&list, slot);
-        (void)hf_buf_printf(
-            out, "slots    %u%s\nnow      %u free\n", slots.count,
-            slots.is_one_per_host ? ", one per host" : "", free_count);
+        (void)hf_buf_printf(out, "slots    %u\nnow      %u free\n", slots.count,
+                            free_count);
         err = check_nesting(options, key, &list, out, error);
     }
     hf_request_clear(&list);

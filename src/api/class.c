@@ -110,8 +110,8 @@ const char *const hf_quota_names[] = {"holds", "waiters", "rate"};
 
 uint32_t hf_class_key_digest(const struct hf_class *class)
 {
-    const uint8_t rest[] = {class->fleet, class->one_per_host,
-                            (uint8_t)(class->slots >> 8),
+    /* The zero keeps the digests the same as in version 0.10.0. */
+    const uint8_t rest[] = {class->fleet, 0, (uint8_t)(class->slots >> 8),
                             (uint8_t) class->slots};
     uint64_t hash = hf_fnv(HF_FNV_START, class->key, strlen(class->key) + 1);
 

@@ -71,7 +71,8 @@ struct hf_class {
      * slots. If the class has slots, a job does not lock KEY itself, but one of
      * KEY/slot-1, KEY/slot-2 and so on (api/key.h). */
     int64_t slots;
-    bool one_per_host; /* A host gets at most one slot of a key. */
+    /* A stored policy of version 0.10.0 may set this. It has no effect. */
+    bool one_per_host;
     /* The job's record keeps the end of a failed run's output. */
     bool keep_output;
     /* "tier: entity": the class may lock only keys that the shard map assigns

@@ -164,7 +164,6 @@ static const struct hf_field DESCRIBE_out[] = {
     MEMBER("hold_max_ms", out.rules.hold_max_ms, I64, OPTIONAL),
     MEMBER("once_per_ms", out.rules.once_per_ms, I64, OPTIONAL),
     MEMBER("slots", out.rules.slots, I64, OPTIONAL),
-    MEMBER("one_per_host", out.rules.one_per_host, BOOL, OPTIONAL),
     MEMBER("keep_output", out.rules.keep_output, BOOL, OPTIONAL),
     MEMBER("shared", out.rules.shared, BOOL, OPTIONAL),
     MEMBER("fails_open", out.rules.fails_open, BOOL, OPTIONAL),

@@ -59,7 +59,6 @@ extern const struct hf_field hf_wire_problem_fields[];
         HF_CLASS_MEMBER("hold_max_ms", hold_max_ms, I64),                      \
         HF_CLASS_MEMBER("once_per_ms", once_per_ms, I64),                      \
         HF_CLASS_MEMBER("slots", slots, I64),                                  \
-        HF_CLASS_MEMBER("one_per_host", one_per_host, BOOL),                   \
         HF_CLASS_MEMBER("keep_output", keep_output, BOOL),                     \
         HF_CLASS_MEMBER("entity", entity, BOOL),                               \
         HF_CLASS_MEMBER("shared", shared, BOOL),                               \

@@ -387,13 +387,6 @@ bool hf_key_matches(const char *key, const char *name, bool is_whole)
     return !is_whole || !*key || hf_key_slot_of(key, "");
 }
 
-bool hf_key_is_slot_queue(const char *key)
-{
-    const char *at = after(key, HF_KEY_SLOT_QUEUE);
-
-    return at && (!*at || *at == '@');
-}
-
 enum hf_err hf_key_check_template(const char *template, struct hf_error *error)
 {
     static const struct hf_key_words any = {

@@ -108,12 +108,9 @@ size_t hf_key_namespace_size(const char *key);
 
 /*
  * Slots let N jobs run under one KEY. Each slot is an ordinary key: KEY/slot-1,
- * KEY/slot-2 and so on. Jobs that wait for a slot queue at the key
- * KEY/next-slot. If their class allows each host only one slot (one_per_host),
- * they also queue at KEY/next-slot@HOST. See docs/internals/slots.md.
+ * KEY/slot-2 and so on. See docs/internals/slots.md.
  */
 #define HF_KEY_SLOT "/slot-"
-#define HF_KEY_SLOT_QUEUE "/next-slot"
 enum { HF_SLOTS_MAX = 256 };
 
 /*
@@ -132,9 +129,6 @@ unsigned hf_key_slot_of(const char *key, const char *of);
  * NAME/line-HASH/slot-N, where NAME stands for `name`.
  */
 bool hf_key_matches(const char *key, const char *name, bool is_whole);
-
-/* Return whether `key` ends with "/next-slot" or "/next-slot@HOST". */
-bool hf_key_is_slot_queue(const char *key);
 
 enum { HF_KEY_HASH_SIZE = 17 };
 

@@ -419,6 +419,9 @@ static enum hf_err read_member(struct reader *reader,
             strcmp(group, node->name) == 0)
             break;
     }
+    /* A file of version 0.10.0 may have this field, which has no effect. */
+    if (strcmp(node->name, "one_per_host") == 0)
+        return HF_ERR_OK;
     if (i == FIELDS)
         return read_leaf(reader, "", node);
     if (node->kind != HF_YAML_MAP)

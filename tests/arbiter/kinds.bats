@@ -9,16 +9,15 @@ setup() {
 }
 teardown() { lockrun_teardown; }
 
-@test "waiters get the first free slot, in order" { slots_in_order; }
-@test "a crowd never uses a slot or a host twice, and its history is right" { slots_in_a_crowd; }
-@test "a job that waits for its host delays no other host" { one_per_host; }
+@test "waiters get the slot that becomes free" { slots_for_waiters; }
+@test "a crowd never uses a slot twice, and its history is right" { slots_in_a_crowd; }
 @test "one of several hosts runs a cron job, also if another is late" { one_run_for_each_tick; }
 @test "an acquired key is free after release, or when the script is killed" { acquire_and_release; }
 
 @test "a waiter for a slot survives a restart of the arbiter" {
     wants a one --slots 1
     gets a 1
-    wants b one --slots 1 --verbose
+    wants b one --slots 1
     within 60 grep -q 'waiting for a slot' b.err
     break_store
     mend_store
@@ -31,7 +30,7 @@ teardown() { lockrun_teardown; }
     reload_classes
     wants a one --class pool --slots 1
     gets a 1
-    wants b one --class pool --slots 1 --verbose
+    wants b one --class pool --slots 1
     within 60 grep -q 'waiting for a slot' b.err
     echo 'quorum_loss: closed' >classes/pool.yaml
     reload_classes
@@ -70,22 +69,4 @@ teardown() { lockrun_teardown; }
         [ "$(as_cron cluster.crontab $job JOBS="$D")" = ran ]
     done
     [ -z "$(as_cron cluster.crontab report JOBS="$D" 2>&1)" ]
-}
-
-@test "a waiter that has lost its turns queues again" {
-    wants a one --slots 1
-    gets a 1
-    wants b two --slots 1 --one-per-host --ttl 5s
-    stopped=$started
-    in_line 1
-    kill -STOP "$stopped"
-    wants c two --slots 2 --one-per-host
-    gets c 2
-    kill -CONT "$stopped"
-    within 60 grep -q 'queueing again' b.err
-    touch a.end
-    "${L[@]}" --slots 1 -w 1m true
-    [ ! -e b ]
-    touch c.end
-    gets b 1
 }

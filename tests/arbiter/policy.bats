@@ -51,7 +51,7 @@ serve() { tls_start --store="sqlite:$D/lock.db" --classes="$D/classes" --config=
     fields() { lockctl class show --json "$@" | grep -o '"fields".*'; }
     cat >classes/all.yaml <<'END'
 {ttl: {min: 6s, default: 7s, max: 8s}, mode: exclusive, wait: {default: 1s, max: 2s},
- max_run: 3h, slots: 5, one_per_host: true, key: t/n/all, scope: fleet,
+ max_run: 3h, slots: 5, key: t/n/all, scope: fleet,
  allow: [cert:a], reserves: [t/*], operators: [cert:b], purpose: correctness,
  waiver: {owner: c, expires: 2099-01-01, why: d}, quorum_loss: open, tier: entity,
  quota: {holds: 6, waiters: 7, rate: 8}}

@@ -13,13 +13,13 @@ needs_hosts() { "${ON[@]}" one true 2>/dev/null || skip 'no namespaces here'; }
 # the file NAME, and runs until NAME.end exists.
 wants() {
     needs_hosts
-    "${ON[@]}" "$2" lockrun --key t/n/k -w 5m "${@:3}" -- sh -c \
+    "${ON[@]}" "$2" lockrun --key t/n/k -w 5m --verbose "${@:3}" -- sh -c \
         'echo $LOCK_SLOT >$0; until [ -e $0.end ]; do sleep 0.05; done' "$1" 2>"$1.err" 3>&- &
     started=$!
     pids+=("$started")
 }
 gets() { within 60 test -s "$1" && [ "$(cat "$1")" = "$2" ]; }
-in_line() { within 60 says " $1 waiting for the next" lockctl show t/n/k; }
+waits_for_slot() { within 60 grep -q 'waiting for a slot' "$1.err"; }
 
 # exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 exits() {
@@ -27,7 +27,7 @@ exits() {
     [[ $status == "$1" && $output == *"$2"* ]] || { echo "$status: $output"; return 1; }
 }
 
-slots_in_order() {
+slots_for_waiters() {
     wants a one --slots 2
     gets a 1
     wants b one --slots 2
@@ -35,23 +35,20 @@ slots_in_order() {
     exits 75 'all slots are taken: t/n/k/slot-1 is held by' "${L[@]}" --slots 2 -n true
     exits 75 'slot' "${L[@]}" --slots 2 -w 300ms true
     wants c one --slots 2
-    in_line 1
-    wants d one --slots 2
-    in_line 2
-    exits 75 'others wait for a slot' "${L[@]}" --slots 3 -n true
+    waits_for_slot c
     exits 0 'slot 2    one, pid' lockctl show t/n/k
     exits 0 '"slots":[{"slot":1,' lockctl show t/n/k --json
     exits 0 't/n/k/slot-2' lockctl ls
     touch b.end
     gets c 2
-    [ ! -e d ]
+    wants d one --slots 2
+    waits_for_slot d
     touch a.end
     gets d 1
 }
 
-# Runs many jobs on three slots and four hosts. Each job creates two directories, named
-# after its slot and its host. So mkdir fails if two jobs have the same slot or the same
-# host at the same time.
+# Runs many jobs on three slots and four hosts. Each job creates a directory that is named
+# after its slot. So mkdir fails if two jobs have the same slot at the same time.
 slots_in_a_crowd() {
     local i jobs=()
     needs_hosts
@@ -60,8 +57,8 @@ slots_in_a_crowd() {
     pids+=($!)
     within 60 test -s changes
     for ((i = 0; i < ${CROWD:-12}; i++)); do
-        "${ON[@]}" "host$((i % 4))" "${L[@]}" --slots 3 --one-per-host -w 5m -- sh -ec \
-            'set -- $LOCK_SLOT $(uname -n); [ $1 -le 3 ]; mkdir $@; sleep 0.1; rmdir $@' 3>&- &
+        "${ON[@]}" "host$((i % 4))" "${L[@]}" --slots 3 -w 5m -- sh -ec \
+            'set -- $LOCK_SLOT; [ $1 -le 3 ]; mkdir $@; sleep 0.1; rmdir $@' 3>&- &
         jobs+=($!) pids+=($!)
     done
     for i in "${jobs[@]}"; do wait "$i"; done
@@ -70,21 +67,6 @@ slots_in_a_crowd() {
     sed '/t\/n\/last/,$d' changes >whole
     grep -q t/n/k/slot-1 whole
     exits 0 '"violation":null' lockaudit check --json whole
-}
-
-one_per_host() {
-    echo '{slots: 3, one_per_host: true}' >classes/spread.yaml
-    reload_classes
-    wants a one --class spread
-    gets a 1
-    exits 75 'this host has a slot' "${ON[@]}" one "${L[@]}" --class spread -n true
-    wants b one --class spread
-    within 60 says next-slot@one lockctl ls
-    wants c two --class spread
-    gets c 2
-    [ ! -e b ]
-    touch a.end
-    gets b 1
 }
 
 one_run_for_each_tick() {

@@ -91,18 +91,3 @@ teardown() { fleet_teardown; }
     touch end
     on web2 lockrun -w 30 --key=t/n/k -- true
 }
-
-@test "a dead waiter for a slot does not stop the line for the TTL of its job" {
-    local dead job=(lockrun --ttl=5m -w 10m --slots=1 --key=t/n/k --)
-    fleet_start only
-    enroll web1 only
-    holds web1 --slots=1 --key=t/n/k
-    HOLDFAST_CONFIG=web1.yaml "${job[@]}" true 3>&- &
-    dead=$!
-    has_turn() { at only lockctl ls | grep t/n/k/next-slot; }
-    within 60 has_turn
-    on web1 "${job[@]}" touch next 3>&- &
-    kill -KILL "$dead"
-    touch end
-    within 30 test -e next
-}

@@ -25,8 +25,7 @@ teardown() {
     etcd_end
 }
 
-@test "waiters get the first free slot, in order" { slots_in_order; }
-@test "a crowd never uses a slot or a host twice, and its history is right" { slots_in_a_crowd; }
-@test "a job that waits for its host delays no other host" { one_per_host; }
+@test "waiters get the slot that becomes free" { slots_for_waiters; }
+@test "a crowd never uses a slot twice, and its history is right" { slots_in_a_crowd; }
 @test "one of several hosts runs a cron job, also if another is late" { one_run_for_each_tick; }
 @test "an acquired key is free after release, or when the script is killed" { acquire_and_release; }

@@ -136,7 +136,7 @@ END
 @test "a job leaves an address that answers just before a hedge is due" {
     serve
     echo 2.8 >delay
-    holds job --store=$RELAYED,$DIRECT --slots=2 --one-per-host
+    holds job --store=$RELAYED,$DIRECT --slots=2
     "${IN[@]}" ss -Htnp state established | grep '"lockrun' >connections
     grep -F 127.0.0.1:7420 connections
     [ "$(grep -cF 127.0.0.1:7421 connections)" = 0 ]

@@ -1,6 +1,5 @@
 # Tests slots, which let a fixed number of jobs run at once. Each slot is an ordinary key,
-# such as k/slot-1. If a lock class has slots, its jobs may lock only two kinds of key: the
-# slots, and the keys on which they queue for a slot, such as k/next-slot.
+# such as k/slot-1. If a lock class has slots, its jobs may lock only those keys.
 
 chapter a_class_with_two_slots_has_no_third_holder
 c1 open -> done
@@ -19,9 +18,3 @@ c1 release last -> done
 c3 acquire k/slot-1 two-slots shared -> failed denied
 c3 acquire k/slot-1 two-slots -> granted T3
 T1 < T3
-
-chapter its_jobs_can_queue_for_a_slot
-c1 open -> done
-c1 acquire k/next-slot two-slots -> granted T1
-c1 acquire k/next-slot@web1 two-slots -> granted T2
-c1 acquire k/next-slots two-slots -> failed denied

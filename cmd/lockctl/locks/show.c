@@ -302,8 +302,6 @@ static void slots_json(const struct shown *shown, struct hf_json *json)
  */
 static bool explain_slots(struct shown *shown)
 {
-    size_t size = strlen(shown->show.key);
-    uint64_t waiting = 0;
     size_t taken = 0;
 
     for (size_t i = 0; i < shown->below.count; i++) {
@@ -311,15 +309,9 @@ static bool explain_slots(struct shown *shown)
         enum hold_state state = hold_state_of(line->info);
 
         taken += slot_of(shown, i) && hold_is_valid(state);
-        if (strcmp(line->info->key + size, HF_KEY_SLOT_QUEUE) == 0)
-            waiting = line->waiting +
-                      (hf_is_hold(line->info) && hold_is_valid(state));
     }
     if (taken)
-        (void)hf_buf_printf(&shown->why,
-                            "it has slots: %zu taken, %" PRIu64
-                            " waiting for the next one",
-                            taken, waiting);
+        (void)hf_buf_printf(&shown->why, "it has slots: %zu taken", taken);
     return taken && !shown->why.failed;
 }
 

@@ -26,22 +26,9 @@ static bool is_in_progress(const struct history_run *run)
     return !run->has_ended && hold_is_valid(hold_state_of(&run->info));
 }
 
-/*
- * Whether the run holds the key KEY/next-slot. With --slots, only a limited
- * number of jobs can run under KEY at once, and the first of the waiting jobs
- * holds KEY/next-slot. So such a hold counts as a wait.
- */
-static bool is_turn(const struct history_run *run)
-{
-    const char *last = strrchr(run->info.key, '/');
-
-    return hf_is_hold(&run->info) && last &&
-           strcmp(last, HF_KEY_SLOT_QUEUE) == 0;
-}
-
 static bool has_held(const struct history_run *run)
 {
-    return hf_is_hold(&run->info) && !is_turn(run);
+    return hf_is_hold(&run->info);
 }
 
 /* Returns when the run ended, or 0 if that is unknown. For a run that is still
@@ -192,7 +179,7 @@ static struct report_sum sum_of(const struct report *report,
         }
         sum.waits++;
         sum.waiting += is_in_progress(run);
-        sum.gave_up += !is_in_progress(run) && !is_turn(run);
+        sum.gave_up += !is_in_progress(run);
         sum.untimed += !end_of(report, run);
     }
     return sum;

@@ -3,7 +3,6 @@
 #include "cmd/lockrun/acquire/get_key.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -89,22 +88,12 @@ void run_list_slots(struct run *run)
 
 void run_show_queue(struct run *run)
 {
-    struct hf_request show;
-    enum hf_err err;
-
-    slots_queue_request(&run->fsm.slots, &show);
-    err = hf_call(run->sys, run->fsm.transport, &show, NULL);
-    run_read_clocks(run);
-    fsm_queue_shown(&run->fsm, err ? NULL : &show);
-    hf_request_clear(&show);
+    hf_assert(!run); /* This action is never emitted. */
 }
 
 void run_wait_for_turn(struct run *run)
 {
-    const struct hf_session *session = turns_closing(&run->fsm.turns);
-    struct pollfd ready = {.fd = hf_session_fd(session), .events = POLLIN};
-
-    hf_sys_poll(run->sys, &ready, 1, hf_session_wake_at(session));
+    hf_assert(!run); /* This action is never emitted. */
 }
 
 void run_report_waiting_for_slot(struct run *run)
@@ -118,10 +107,7 @@ void run_report_waiting_for_slot(struct run *run)
 
 void run_report_turn_lost(struct run *run)
 {
-    run_event(run, EVENT_PLACE_LOST);
-    say(&run->say,
-        "%s: lost the place in the queue (%s): queueing again at the end",
-        run->fsm.slots.key, run->fsm.error.text);
+    hf_assert(!run); /* This action is never emitted. */
 }
 
 /* ---- waiting ------------------------------------------------------------- */

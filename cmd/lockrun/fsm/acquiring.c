@@ -99,7 +99,6 @@ void fsm_open_session(struct fsm *fsm, const struct hf_session_options *given)
     with.grace.ns = options->grace.is_given ? options->grace.span.ns : -1;
     snprintf(with.class_name, sizeof(with.class_name), "%s",
              options->class_name);
-    memcpy(fsm->host, with.holder.host, sizeof(fsm->host));
     fsm->session = hf_session_new(fsm->transport, &with);
     if (fsm->session) {
         fsm_move(fsm, PHASE_READING_RULES);
@@ -151,7 +150,7 @@ void fsm_step_naming(struct fsm *fsm)
                           &error)) {
         fsm_fail(fsm, &error);
     } else {
-        memcpy(fsm->slots.host, fsm->host, sizeof(fsm->host));
+        fsm->slots.random = fsm->random;
         fsm->slots.until = hf_time_add(fsm->now, hf_span_ms(want.wait_ms));
         fsm_move(fsm, PHASE_CHOOSING_SLOT);
     }
@@ -159,84 +158,33 @@ void fsm_step_naming(struct fsm *fsm)
 
 /* ---- slots --------------------------------------------------------------- */
 
-enum { TURN_TTL_MS = 10000 };
-
-/*
- * Returns the TTL for the lease of a turn (the key that the first job in the
- * queue for a slot holds), or 0 to use the job's TTL. If the holder of the turn
- * dies, the whole queue is blocked, and an arbiter notices the death only when
- * the lease expires. So with an arbiter a turn gets a short TTL.
- */
-static int64_t ttl_of_turn(const struct fsm *fsm)
+/* Requests a slot, without joining its queue, or else pauses. */
+static void choose_slot(struct fsm *fsm, const struct hf_request *list)
 {
-    int64_t ttl_ms =
-        MIN(MAX(TURN_TTL_MS, fsm->rules.ttl_min_ms), fsm->rules.ttl_max_ms);
+    struct hf_session_want want = {.wait_ms = 0, .run = fsm->job_run};
+    bool has_chosen = slots_choose(&fsm->slots, list, fsm->now);
 
-    return hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) ? ttl_ms : 0;
-}
-
-/* Does what slots.c has chosen. Only a request for a turn waits in a queue. */
-static void follow_choice(struct fsm *fsm)
-{
-    const struct slots *slots = &fsm->slots;
-    struct hf_session_want want = {.wait_ms = 0};
-
-    if (slots->chosen_key[0])
-        fsm_set_key(fsm, slots->chosen_key);
-    switch (slots->choice) {
-    case SLOTS_SHOW_QUEUE:
-        fsm_emit(fsm, ACTION_SHOW_QUEUE);
-        break;
-    case SLOTS_POLL_AGAIN:
-        if (!fsm->has_begun_waiting)
-            fsm_emit(fsm, ACTION_REPORT_WAITING_FOR_SLOT);
-        fsm->has_begun_waiting = true;
-        fsm_emit(fsm, ACTION_WAIT);
-        break;
-    case SLOTS_REQUEST_TURN:
-        want.ttl_ms = ttl_of_turn(fsm);
-        if (!hf_time_reached(slots->until, fsm->now))
-            want.wait_ms =
-                hf_span_to_ms_up(hf_time_since(slots->until, fsm->now));
+    fsm_set_key(fsm, fsm->slots.chosen_key);
+    if (has_chosen) {
         request_key(fsm, &want);
-        break;
-    case SLOTS_REQUEST_SLOT:
-        want.run = fsm->job_run;
-        request_key(fsm, &want);
-        break;
+        return;
     }
+    if (!fsm->has_begun_waiting)
+        fsm_emit(fsm, ACTION_REPORT_WAITING_FOR_SLOT);
+    fsm->has_begun_waiting = true;
+    fsm_emit(fsm, ACTION_WAIT);
 }
 
 void fsm_slots_listed(struct fsm *fsm, const struct hf_request *list,
                       const struct hf_error *error)
 {
     if (!error) {
-        slots_choose(&fsm->slots, &fsm->turns, list, fsm->now);
-        follow_choice(fsm);
+        choose_slot(fsm, list);
     } else if (slots_wait_after_error(&fsm->slots, error->code, fsm->now)) {
         fsm_emit(fsm, ACTION_WAIT);
     } else {
         fsm_fail(fsm, error);
     }
-}
-
-void fsm_queue_shown(struct fsm *fsm, const struct hf_request *show)
-{
-    slots_choose_by_queue(&fsm->slots, show && !show->out.records.info_count);
-    follow_choice(fsm);
-}
-
-/* Renews the turns that we hold. Returns false if one of them is lost. */
-static bool renew_turns(struct fsm *fsm)
-{
-    const struct hf_error *why = turns_renew(&fsm->turns, fsm->now, fsm->wall);
-
-    if (!why)
-        return true;
-    fsm->error = *why;
-    fsm_emit(fsm, ACTION_REPORT_TURN_LOST);
-    turns_end_all(&fsm->turns);
-    return false;
 }
 
 /* ---- waiting ------------------------------------------------------------- */
@@ -260,8 +208,6 @@ static void handle_no_event(struct fsm *fsm)
         fsm_fail(fsm, &last);
         return;
     }
-    if (!renew_turns(fsm))
-        return;
     if (fsm->phase == PHASE_CHOOSING_SLOT &&
         hf_time_reached(fsm->slots.poll_at, fsm->now)) {
         fsm_emit(fsm, ACTION_LIST_SLOTS);
@@ -298,7 +244,6 @@ void fsm_end_wait(struct fsm *fsm, int number)
 void fsm_outer_found(struct fsm *fsm)
 {
     fsm->action_count = 0;
-    fsm->is_nested = true;
     if (fsm->phase == PHASE_ASKING)
         leave_queue(fsm);
     else
@@ -313,10 +258,8 @@ void fsm_step_leaving(struct fsm *fsm)
         fsm_move(fsm, PHASE_ENDING);
     else if (fsm->outcome.late_signal)
         fsm_end_wait(fsm, fsm->outcome.late_signal);
-    else if (fsm->is_nested)
-        fsm_emit(fsm, ACTION_JOIN_OUTER);
     else
-        fsm_move(fsm, PHASE_CONNECTING);
+        fsm_emit(fsm, ACTION_JOIN_OUTER);
 }
 
 /* ---- the answer ---------------------------------------------------------- */
@@ -373,14 +316,13 @@ static void handle_failure(struct fsm *fsm)
     /* The class was changed after we had read its rules. Ask again under the
      * new rules; a search for a slot begins anew. */
     if (err == HF_ERR_OUTDATED) {
-        turns_end_all(&fsm->turns);
         fsm->slots = (struct slots){.count = 0};
         fsm_move(fsm, PHASE_CONNECTING);
         return;
     }
     if (fsm->slots.count &&
         slots_wait_after_error(&fsm->slots, err, fsm->now)) {
-        fsm->slots.was_refused = true;
+        fsm_emit(fsm, ACTION_REPORT_RETRY);
         fsm_move(fsm, PHASE_CONNECTING);
         return;
     }
@@ -443,27 +385,6 @@ void fsm_step_failing_open(struct fsm *fsm)
 
 void fsm_step_granted(struct fsm *fsm)
 {
-    struct slots *slots = &fsm->slots;
-
-    if (slots->count && slots->choice == SLOTS_REQUEST_TURN) {
-        /* We got a turn. Its lease needs the present connection and session,
-         * because a connection serves only one session. So move both into the
-         * struct turn, and open new ones for our next request. */
-        turns_keep(&fsm->turns, slots->asked_turn, fsm->transport,
-                   fsm->session);
-        fsm->transport = NULL;
-        fsm->session = NULL;
-        memset(slots->tried, 0, sizeof(slots->tried));
-        fsm_move(fsm, PHASE_CONNECTING);
-        return;
-    }
-    if (!renew_turns(fsm))
-        return;
-    if (slots->count && !slots_may_keep(slots, &fsm->turns)) {
-        hf_session_release(fsm->session, fsm->now, fsm->wall);
-        fsm_move(fsm, PHASE_LEAVING);
-        return;
-    }
     fsm->protection = PROTECTION_HELD;
     fsm_move(fsm, PHASE_STARTING);
 }

@@ -14,7 +14,6 @@ enum action {
     /* Sleep until fsm_wake_at, or until a session needs attention. Report a
      * signal that asks for the end with fsm_signal. */
     ACTION_WAIT,
-    /* Sleep until the session turns_closing needs attention. */
     ACTION_WAIT_FOR_TURN,
     ACTION_REPORT_ERROR, /* The run fails with fsm->error. */
 
@@ -40,7 +39,6 @@ enum action {
     ACTION_SEND_EXPECT, /* Send fsm_expect_request. It may fail. */
     /* Send slots_list_request. Answer: fsm_slots_listed or fsm_outer_found. */
     ACTION_LIST_SLOTS,
-    /* Send slots_queue_request. Answer: fsm_queue_shown. */
     ACTION_SHOW_QUEUE,
     /* If the holder has just been killed, wait briefly for its job to end, and
      * then answer with fsm_holder_died. */
@@ -55,11 +53,11 @@ enum action {
     ACTION_REPORT_WAITING,
     ACTION_REPORT_WAITING_FOR_SLOT,
     ACTION_REPORT_PLACE_LOST,
-    ACTION_REPORT_TURN_LOST, /* The reason is fsm->error. */
-    ACTION_REPORT_RETRY,     /* No arbiter has answered, but time is left. */
-    ACTION_REPORT_SIGNAL,    /* A signal has ended the wait. */
-    ACTION_REPORT_BUSY,      /* The key is taken, or the run is a duplicate. */
-    ACTION_REPORT_UNLOCKED,  /* The job starts or continues without a lock. */
+    ACTION_REPORT_TURN_LOST,
+    ACTION_REPORT_RETRY,    /* No arbiter has answered, but time is left. */
+    ACTION_REPORT_SIGNAL,   /* A signal has ended the wait. */
+    ACTION_REPORT_BUSY,     /* The key is taken, or the run is a duplicate. */
+    ACTION_REPORT_UNLOCKED, /* The job starts or continues without a lock. */
 
     /* ---- the job ---- */
     /* Answer: fsm_job_started, or fsm_signal if a signal came first. */

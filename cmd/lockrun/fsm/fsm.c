@@ -163,11 +163,7 @@ static void step(struct fsm *fsm)
         [PHASE_OVER] = step_over,
     };
 
-    /* A turn that we no longer need holds up other jobs, so it goes first. */
-    if (!turns_closing(&fsm->turns))
-        steps[fsm->phase](fsm);
-    else if (!turns_close_step(&fsm->turns, fsm->now, fsm->wall))
-        fsm_emit(fsm, ACTION_WAIT_FOR_TURN);
+    steps[fsm->phase](fsm);
 }
 
 enum action fsm_next(struct fsm *fsm)
@@ -191,8 +187,6 @@ struct hf_time fsm_wake_at(const struct fsm *fsm)
     if (!fsm->session)
         return fsm->resume_at;
     at = hf_session_wake_at(fsm->session);
-    if (fsm_is_acquiring(fsm))
-        at = hf_time_min(at, turns_wake_at(&fsm->turns));
     if (fsm->phase == PHASE_READING_RULES)
         at = hf_time_min(at, fsm->retry_until);
     if (fsm->phase == PHASE_CHOOSING_SLOT)

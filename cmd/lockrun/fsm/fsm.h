@@ -16,7 +16,6 @@
 #include "cmd/lockrun/fsm/action.h"
 #include "cmd/lockrun/fsm/outcome.h"
 #include "cmd/lockrun/fsm/slots.h"
-#include "cmd/lockrun/fsm/turns.h"
 #include "cmd/lockrun/options/options.h"
 
 enum phase {
@@ -25,8 +24,8 @@ enum phase {
     PHASE_READING_RULES, /* The session reads the rules of the class. */
     PHASE_NAMING,        /* The shell derives the key from the rules. */
     PHASE_CHOOSING_SLOT,
-    PHASE_ASKING,       /* A key, a slot or a turn has been requested. */
-    PHASE_LEAVING,      /* We leave the queue, or give a slot back. */
+    PHASE_ASKING,       /* A key or a slot has been requested. */
+    PHASE_LEAVING,      /* We leave the queue. */
     PHASE_REFUSED,      /* The answer is "busy". */
     PHASE_FAILED,       /* The answer is an error, or there is none. */
     PHASE_FAILING_OPEN, /* The job is going to start without a lock. */
@@ -77,14 +76,12 @@ struct fsm {
     bool has_tried_store;
     struct hf_transport *transport; /* NULL until the store is open */
     struct hf_session *session;     /* may be NULL */
-    char host[HF_HOST_SIZE];
     /* The rules of the lock's class. Their name is "" until they are known. */
     struct hf_class rules;
     char key[HF_KEY_SIZE];
     /* What the service is told of this run. It is the same in all sessions. */
     struct hf_job_run job_run;
     struct slots slots;
-    struct turns turns;
     /* When the run created its first session, or HF_TIME_NEVER. The time to
      * wait counts from here. */
     struct hf_time began_at;
@@ -97,7 +94,6 @@ struct fsm {
     bool has_seen_dying;
     /* We have had to wait for the key, and have reported that. */
     bool has_begun_waiting;
-    bool is_nested; /* We run inside the job that holds the key. */
 
     enum protection protection;
     struct hf_time granted_at;
@@ -146,8 +142,6 @@ void fsm_open_session(struct fsm *fsm, const struct hf_session_options *given);
 /* `list` has passed slots_filter_list, unless `error` is not NULL. */
 void fsm_slots_listed(struct fsm *fsm, const struct hf_request *list,
                       const struct hf_error *error);
-/* `show` is the answered request, or NULL if it has failed. */
-void fsm_queue_shown(struct fsm *fsm, const struct hf_request *show);
 /* The store has confirmed that the holder which blocked us is dead. */
 void fsm_holder_died(struct fsm *fsm);
 /* We run inside the job that holds the key. */

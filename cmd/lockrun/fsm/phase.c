@@ -16,11 +16,11 @@ void fsm_move(struct fsm *fsm, enum phase to)
         [PHASE_CHOOSING_SLOT] = TO(ASKING) | TO(LEAVING) | TO(ENDING),
         [PHASE_ASKING] = TO(GRANTED) | TO(REFUSED) | TO(FAILED) |
                          TO(CONNECTING) | TO(LEAVING) | TO(ENDING),
-        [PHASE_LEAVING] = TO(CONNECTING) | TO(ENDING),
+        [PHASE_LEAVING] = TO(ENDING),
         [PHASE_REFUSED] = TO(CONNECTING) | TO(ENDING),
         [PHASE_FAILED] = TO(FAILING_OPEN) | TO(CONNECTING) | TO(ENDING),
         [PHASE_FAILING_OPEN] = TO(STARTING) | TO(ENDING),
-        [PHASE_GRANTED] = TO(STARTING) | TO(CONNECTING) | TO(LEAVING),
+        [PHASE_GRANTED] = TO(STARTING),
         [PHASE_STARTING] = TO(RUNNING) | TO(JOB_GONE),
         [PHASE_RUNNING] = TO(VERIFYING) | TO(JOB_GONE) | TO(ENDING),
         [PHASE_VERIFYING] = TO(JOB_GONE),
@@ -35,9 +35,6 @@ void fsm_move(struct fsm *fsm, enum phase to)
 
     hf_assert(moves[fsm->phase] & 1u << to);
     fsm->phase = to;
-    /* Every search for a slot ends in one of these two phases. */
-    if (to == PHASE_STARTING || to == PHASE_ENDING)
-        turns_end_all(&fsm->turns);
 }
 
 void fsm_emit(struct fsm *fsm, enum action action)
@@ -55,7 +52,6 @@ void fsm_set_time(struct fsm *fsm, struct hf_time now, struct hf_wall wall)
 void fsm_set_transport(struct fsm *fsm, struct hf_transport *transport)
 {
     fsm->transport = transport;
-    turns_share_arbiter(&fsm->turns, transport);
 }
 
 void fsm_set_rules(struct fsm *fsm, const struct hf_class *rules)

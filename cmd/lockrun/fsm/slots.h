@@ -5,10 +5,8 @@
  * Each slot is an ordinary exclusive key (api/key.h), so a mistake in this
  * module cannot let too many jobs run.
  *
- * A job that finds no free slot queues for a *turn*, which is an ordinary key
- * as well. Only the job that holds the turn polls the slots, and it releases
- * the turn when it has got a slot. With --one-per-host, a job first needs the
- * turn of its host. See docs/internals/slots.md.
+ * A job that finds no free slot looks again after a random pause. See
+ * docs/internals/slots.md.
  */
 #ifndef LOCKRUN_SLOTS_H
 #define LOCKRUN_SLOTS_H
@@ -16,47 +14,28 @@
 #include <stdbool.h>
 
 #include "api/request.h"
-#include "cmd/lockrun/fsm/turns.h"
 #include "cmd/lockrun/options/options.h"
 
-/* The size, including the NUL, of the base key from which the keys of slots and
- * turns are derived. It leaves room for a suffix such as "/slot-3". */
+/* The size, including the NUL, of the base key from which the keys of slots
+ * are derived. It leaves room for a suffix such as "/slot-3". */
 enum { SLOTS_KEY_SIZE = 401 };
-
-/* What the run does next. */
-enum slots_choice {
-    SLOTS_POLL_AGAIN,
-    SLOTS_SHOW_QUEUE, /* A slot looks free: find out whether others wait. */
-    SLOTS_REQUEST_SLOT,
-    SLOTS_REQUEST_TURN
-};
 
 /* The state of the search for a slot. Initialise it to all zero. */
 struct slots {
     unsigned count; /* the number of slots, or 0 if this run uses none */
-    bool is_one_per_host;
     char key[SLOTS_KEY_SIZE];
-    char host[HF_HOST_SIZE]; /* set by the caller */
-    struct hf_time until;    /* when to give up waiting; set by the caller */
-    struct hf_time poll_at;  /* when to list the slots again */
-    enum slots_choice choice;
+    struct hf_time until;   /* when to give up waiting; set by the caller */
+    struct hf_time poll_at; /* when to list the slots again */
+    uint64_t random;        /* for the next pause; seeded by the caller */
+    int64_t pause_max_ms;   /* the limit of the last pause, or 0 */
     /* The key that we request or wait for, or "" if none was chosen yet. */
     char chosen_key[HF_KEY_SIZE];
-    unsigned free_slot;        /* for SLOTS_SHOW_QUEUE */
-    enum turn_kind asked_turn; /* for SLOTS_REQUEST_TURN */
-    /* For SLOTS_POLL_AGAIN: a hold that blocks us. Its key is "" if we know
+    /* During a pause: a hold that blocks us. Its key is "" if we know
      * none. */
     struct hf_hold_info blocker;
     /* If the requested key is busy, the run gives up with this reason. If this
      * is NULL, the run requests another key instead. */
     const char *why_busy;
-    /*
-     * A request of ours has failed with an error, as during an outage. From now
-     * on we request a slot only while we hold the turn, even if a slot is free.
-     * Only one job holds the turn at a time, so the waiting jobs do not all
-     * repeat their requests for a slot.
-     */
-    bool was_refused;
     /* The slots that we have requested since the last pause, indexed by
      * number. */
     bool tried[HF_SLOTS_MAX + 1];
@@ -74,8 +53,6 @@ void slots_list_request(const struct slots *slots, struct hf_request *list);
  * answer is incomplete. */
 enum hf_err slots_filter_list(const struct slots *slots,
                               struct hf_request *list, struct hf_error *error);
-/* Makes the request that shows whether a job holds the turn or waits for it. */
-void slots_queue_request(const struct slots *slots, struct hf_request *show);
 /* Whether the record no longer blocks the key, because its holder is known to
  * be dead or its lease has expired or is gone. */
 bool hold_is_stale(const struct hf_hold_info *info);
@@ -85,15 +62,13 @@ const struct hf_hold_info *slots_holder(const struct hf_request *list,
                                         unsigned slot);
 
 /*
- * Decides from the list of slots whether to request a slot, request a turn, or
- * poll again later. When the time to wait is over, we request a slot even if it
- * looks taken, so that the store makes the final decision and names the holder.
+ * Decides from the list of slots what to do. Returns true to request
+ * `chosen_key`, and false to pause until `poll_at`. When the time to wait is
+ * over, we request a slot even if it looks taken, so that the store makes the
+ * final decision and names the holder.
  */
-void slots_choose(struct slots *slots, struct turns *turns,
-                  const struct hf_request *list, struct hf_time now);
-/* Chooses again after SLOTS_SHOW_QUEUE. `is_empty` is false if it is not known.
- */
-void slots_choose_by_queue(struct slots *slots, bool is_empty);
+bool slots_choose(struct slots *slots, const struct hf_request *list,
+                  struct hf_time now);
 /*
  * Whether to keep waiting after this error; if so, schedules the next poll.
  * Like a waiter for an ordinary key, we wait through an outage, an overload or
@@ -101,8 +76,5 @@ void slots_choose_by_queue(struct slots *slots, bool is_empty);
  */
 bool slots_wait_after_error(struct slots *slots, enum hf_err err,
                             struct hf_time now);
-/* Whether the run may use the slot that it was granted. Renew the turns first.
- */
-bool slots_may_keep(const struct slots *slots, const struct turns *turns);
 
 #endif

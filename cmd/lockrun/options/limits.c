@@ -58,11 +58,6 @@ static enum hf_err check_slots(const struct lockrun_options *options,
 {
     unsigned count = limits_slots(options, rules);
 
-    if (!count && (options->is_one_per_host || rules->one_per_host))
-        return hf_error_set(
-            error, HF_ERR_USAGE, "%s needs --slots, or a class that has slots",
-            options->is_one_per_host ? "--one-per-host"
-                                     : "the class field one_per_host");
     if (count && options->mode == HF_SHARED)
         return hf_error_set(error, HF_ERR_USAGE,
                             "a slot cannot be shared: leave out -s");

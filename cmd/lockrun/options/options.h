@@ -32,7 +32,6 @@ struct lockrun_options {
     bool is_until_success;
     bool requires_arbiter;
     struct hf_opt_number slots;
-    bool is_one_per_host;
     struct hf_opt_span jitter;
     struct hf_opt_word nested;
 

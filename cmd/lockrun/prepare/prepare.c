@@ -154,9 +154,6 @@ void run_open_store(struct run *run)
         return;
     }
     fsm_set_transport(&run->fsm, transport);
-    /* The search for a slot opens the same store again. */
-    if (run->fsm.slots.count)
-        return;
     run_print_store_notice(run);
     say_step(&run->say, "the store is %s%s%s", run->fsm.transport->name,
              name.from ? ", named by " : "", name.from ? name.from : "");

@@ -35,11 +35,6 @@ static int fd_of(const struct hf_session *session)
     return session ? hf_session_fd(session) : -1;
 }
 
-static int turn_fd(const struct fsm *fsm, enum turn_kind kind)
-{
-    return fsm_is_acquiring(fsm) ? fd_of(fsm->turns.of[kind].session) : -1;
-}
-
 void run_wait(struct run *run, struct hf_time at)
 {
     struct fsm *fsm = &run->fsm;
@@ -50,8 +45,6 @@ void run_wait(struct run *run, struct hf_time at)
         {.fd = fsm->phase == PHASE_RUNNING ? run->job.events_fd : -1,
          .events = POLLPRI},
         {.fd = job_hangup_fd(&run->job)},
-        {.fd = turn_fd(fsm, TURN_OF_HOST), .events = POLLIN},
-        {.fd = turn_fd(fsm, TURN_OF_ALL), .events = POLLIN},
     };
 
     hf_sys_poll(run->sys, ready, sizeof(ready) / sizeof(ready[0]),

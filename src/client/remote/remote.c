@@ -546,21 +546,3 @@ hf_remote_http(const struct hf_transport *transport)
 {
     return ((const struct remote *)transport)->http;
 }
-
-void hf_remote_use_same_arbiter(struct hf_transport *transport,
-                                const struct hf_transport *other)
-{
-    const struct hf_http_client *from;
-    struct hf_http_client *to;
-
-    if (transport->ops != &remote_ops || other->ops != &remote_ops)
-        return;
-    from = hf_remote_http(other);
-    to = remote_of(transport)->http;
-    /* The two lists can differ, because each follows the arbiters by itself. */
-    for (size_t i = 0; i < to->endpoints.count; i++) {
-        if (strcmp(to->addresses[i],
-                   from->addresses[from->endpoints.current]) == 0)
-            to->endpoints.current = i;
-    }
-}

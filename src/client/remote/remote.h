@@ -37,12 +37,4 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
 const struct hf_http_client *
 hf_remote_http(const struct hf_transport *transport);
 
-/*
- * Make the next request of `transport` begin at the arbiter that has last
- * answered `other`. Does nothing unless both are remote transports that know
- * that arbiter's address.
- */
-void hf_remote_use_same_arbiter(struct hf_transport *transport,
-                                const struct hf_transport *other);
-
 #endif

@@ -571,8 +571,7 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
 
 /*
  * A class with slots lets N jobs run at once: each job locks one of the keys
- * KEY/slot-1 to KEY/slot-N, and waits for a slot at KEY/next-slot (with
- * one_per_host, also at KEY/next-slot@HOST). Check that a request in such a
+ * KEY/slot-1 to KEY/slot-N. Check that a request in such a
  * class is for one of those keys. A client that locked KEY itself would run in
  * addition to the holders of all slots.
  */
@@ -581,9 +580,8 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
     const char *key = op->request->key;
     unsigned slot = hf_key_slot(key);
 
-    if (!class->slots ||
-        (op->request->in.acquire.mode == HF_EXCLUSIVE &&
-         (slot ? slot <= class->slots : hf_key_is_slot_queue(key))))
+    if (!class->slots || (op->request->in.acquire.mode == HF_EXCLUSIVE &&
+                          slot && slot <= class->slots))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "class %s has slots: use lockrun, or lock one of KEY/slot-1 to "

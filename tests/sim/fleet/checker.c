@@ -153,8 +153,7 @@ static bool is_death_noticed_in_time(const struct run *run)
 
 void checker_killed(struct run *run)
 {
-    /* A client that waits for a slot may be the holder of a turn. */
-    if (!run->line->plan->slots && is_death_noticed_in_time(run))
+    if (is_death_noticed_in_time(run))
         run->line->waiter_died_at = world.now;
     else
         abandon(run->line);
@@ -323,9 +322,6 @@ static void check_overlap(const struct run *run)
                          other->name);
         if (++running > plan->slots)
             verdict_fail("slots", "%s starts while all slots are in use",
-                         run->name);
-        if (plan->is_one_per_host && other->host == run->host)
-            verdict_fail("slots", "%s starts while its host has another slot",
                          run->name);
     }
 }

@@ -14,8 +14,8 @@
  * The names of the checks, and when each fails:
  *   twice, skipped: see once.h.
  *   overlap: two jobs of one line run at the same time, unless in different
- * slots. slots: more jobs run than there are slots, or two despite
- * --one-per-host. impatient: lockrun fails because of an outage, although -w
+ * slots. slots: more jobs run than there are slots.
+ * impatient: lockrun fails because of an outage, although -w
  * has time left. unlocked: a job runs without a lock, although its host has a
  * healthy path. stopped: a job loses its lock, although its host has a healthy
  * path. renewed: a renewal succeeds after a later epoch has begun. advanced: an

@@ -69,7 +69,6 @@ static void draw_options(struct line_plan *line, struct hf_sim_random *random)
     line->until_success =
         line->class == CLASS_ONCE && choose(random, CHOICE_UNTIL_SUCCESS);
     line->slots = may_have_slots ? choose(random, CHOICE_SLOTS) : 0;
-    line->is_one_per_host = line->slots && one_in(random, 2);
 }
 
 static struct line_plan draw_line(const struct plan *plan, size_t part)
@@ -303,8 +302,7 @@ static void print_line(const struct line_plan *line)
     else
         printf("tries every %d s\n", (int)(line->period / SECOND));
     if (line->slots)
-        printf("      with --slots=%d%s\n", (int)line->slots,
-               line->is_one_per_host ? " --one-per-host" : "");
+        printf("      with --slots=%d\n", (int)line->slots);
     if (line->is_expected)
         puts("      with --expect-every");
     if (line->restarts)

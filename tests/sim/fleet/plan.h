@@ -83,9 +83,8 @@ struct line_plan {
     bool has_readers; /* Some runs take the key in shared mode. */
     bool has_curl;    /* Some runs use curl instead of lockrun. */
 
-    int64_t jitter; /* the --jitter of some runs, or 0 */
-    int64_t slots;  /* --slots, or 0 */
-    bool is_one_per_host;
+    int64_t jitter;   /* the --jitter of some runs, or 0 */
+    int64_t slots;    /* --slots, or 0 */
     bool is_expected; /* --expect-every */
     bool restarts;
     bool until_success; /* A run that fails does not use up its period. */

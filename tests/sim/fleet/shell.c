@@ -151,28 +151,10 @@ static void list_slots(struct process *process)
     hf_request_clear(&list);
 }
 
-static void show_queue(struct process *process)
-{
-    struct hf_request show;
-    bool is_done;
-
-    slots_queue_request(&process->fsm.slots, &show);
-    is_done = call(process, &show);
-    if (!task_is_killed())
-        fsm_queue_shown(&process->fsm, is_done ? &show : NULL);
-    hf_request_clear(&show);
-}
-
 static void wait_for_event(struct process *process)
 {
     if (!take_signal(process))
         wait_until(process, fsm_wake_at(&process->fsm), NEVER);
-}
-
-static void wait_for_turn(struct process *process)
-{
-    wait_until(process, hf_session_wake_at(turns_closing(&process->fsm.turns)),
-               NEVER);
 }
 
 static void sleep_jitter(struct process *process)
@@ -393,8 +375,6 @@ static void finish(struct process *process)
     const struct fsm *fsm = &process->fsm;
 
     disconnect(fsm, fsm->session, fsm->transport);
-    for (size_t i = 0; i < TURN_COUNT; i++)
-        disconnect(fsm, fsm->turns.of[i].session, fsm->turns.of[i].transport);
     if (process->is_clean && process->run->stage == RUN_FINISHING)
         proxy_note_finished(process->run);
     /* checker_killed has already allowed for what a killed client leaves. */
@@ -414,9 +394,7 @@ static void report_restart(struct process *process)
 static void (*const performers[ACTION_EXIT + 1])(struct process *) = {
     [ACTION_WAIT] = wait_for_event,
     [ACTION_PAUSE] = wait_for_event,
-    [ACTION_REPORT_TURN_LOST] = report_place_lost,
     [ACTION_REPORT_PLACE_LOST] = report_place_lost,
-    [ACTION_WAIT_FOR_TURN] = wait_for_turn,
     [ACTION_REPORT_ERROR] = report_error,
     [ACTION_PREPARE] = prepare,
     [ACTION_SLEEP_JITTER] = sleep_jitter,
@@ -428,7 +406,6 @@ static void (*const performers[ACTION_EXIT + 1])(struct process *) = {
     [ACTION_CHOOSE_KEY] = choose_key,
     [ACTION_SEND_EXPECT] = send_expect,
     [ACTION_LIST_SLOTS] = list_slots,
-    [ACTION_SHOW_QUEUE] = show_queue,
     [ACTION_REPORT_RETRY] = report_retry,
     [ACTION_REPORT_SIGNAL] = report_signal,
     [ACTION_REPORT_BUSY] = report_busy,
@@ -455,7 +432,6 @@ void lockrun(struct run *run)
         .wait = {.is_given = true, .span = {run->wait}},
         .jitter = {.is_given = run->jitter > 0, .span = {run->jitter}},
         .slots = {.is_given = plan->slots > 0, .number = plan->slots},
-        .is_one_per_host = plan->is_one_per_host,
         .expect_every = {.is_given = plan->is_expected,
                          .span = {3600 * SECOND}},
         .restarts = plan->restarts,

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 slots: 3
-one_per_host: true
 tier: entity
 quorum_loss: open
 quota: {holds: 200, waiters: 50, rate: 20}
