@@ -73,6 +73,13 @@ void job_clear(struct job *job)
     tree_clear(&job->tree);
 }
 
+/* Moves the job to the state `to`, unless it is already past that state. */
+static void advance(struct job *job, enum job_state to)
+{
+    if (job->state < to)
+        job->state = to;
+}
+
 /* ---- signals ------------------------------------------------------------ */
 
 static void signal_all(struct job *job, int number, enum tree_whom whom)
@@ -185,16 +192,9 @@ bool job_was_told_to_end(const struct job *job)
            (fatal && sigismember(&job->received, fatal));
 }
 
-/* Whether the command has exited, and nobody is ending the rest of the job. */
-static bool is_waiting_for_leftovers(const struct job *job)
-{
-    return job->has_ended && !job->is_gone && !job->is_terminating &&
-           !job->is_killed;
-}
-
 static bool must_end_leftovers(const struct job *job)
 {
-    return is_waiting_for_leftovers(job) && job_was_told_to_end(job) &&
+    return job->state == JOB_LEFTOVERS && job_was_told_to_end(job) &&
            job->leftover != LEFTOVER_LEAVE;
 }
 
@@ -239,7 +239,7 @@ void job_signal(struct job *job, const struct arrived *arrived,
         if (arrived->reached_group)
             job->signalled_group = getpgrp();
     }
-    if (job->is_gone || job->is_killed)
+    if (job->state >= JOB_KILLED)
         return;
     say_step(job->say, "got SIG%s", signal_name(number, name));
     if (!job->has_ended)
@@ -258,6 +258,7 @@ static void command_ended(struct job *job, const struct tree_change *change,
 {
     tree_forget_job(&job->tree);
     job->has_ended = true;
+    advance(job, JOB_LEFTOVERS);
     job->is_stopped = false;
     job->status = change->status;
     job->died_of = change->by_signal ? change->status - 128 : 0;
@@ -304,10 +305,11 @@ static void guardian_ended(struct job *job, struct hf_time now)
         return;
     if (!job->pid) {
         job->has_ended = true;
+        advance(job, JOB_LEFTOVERS);
         job->status = 128 + SIGKILL;
         job->died_of = SIGKILL;
     }
-    if (job->is_killed)
+    if (job->state >= JOB_KILLED)
         return;
     say(job->say, "the job's guardian was killed: sent SIGTERM to the job");
     job_end(job, now);
@@ -343,12 +345,12 @@ static void follow_guardian(struct job *job, struct hf_time now)
     if (job->was_ended_by_guardian || !guardian_has_intervened(&job->guardian))
         return;
     job->was_ended_by_guardian = true;
-    if (job->is_gone || job->is_killed)
+    if (job->state >= JOB_KILLED)
         return;
     if (guardian_has_killed(&job->guardian))
         job_kill(job, HF_TIME_NEVER, now);
     else
-        job->is_terminating = true;
+        advance(job, JOB_TERMINATING);
 }
 
 static bool is_gone(struct job *job)
@@ -360,12 +362,12 @@ static bool is_gone(struct job *job)
 
 static void update_is_gone(struct job *job)
 {
-    job->is_gone = is_gone(job);
-    if (job->is_gone) {
+    if (is_gone(job)) {
+        advance(job, JOB_GONE);
         say_step(job->say, "no process of the job is left");
     } else if (guardian_has_left_running(&job->guardian)) {
         tree_leave_running(&job->tree);
-        job->is_gone = true;
+        advance(job, JOB_GONE);
         say_step(job->say, "left the command's other processes running");
     }
 }
@@ -379,15 +381,15 @@ void job_handle_changes(struct job *job, struct hf_time now)
     if (job->has_ended)
         update_is_gone(job);
     follow_guardian(job, now);
-    if (job->has_ended && !job->is_gone && !had_ended)
+    if (job->has_ended && job->state != JOB_GONE && !had_ended)
         begin_leftovers(job, now);
 }
 
 void job_terminate(struct job *job, struct hf_span left, struct hf_time now)
 {
-    if (job->is_terminating || job->is_gone)
+    if (job->state >= JOB_TERMINATING)
         return;
-    job->is_terminating = true;
+    advance(job, JOB_TERMINATING);
     guardian_note_termination(&job->guardian);
     begin_termination(job, left, now);
     tree_resume(&job->tree);
@@ -403,11 +405,11 @@ void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now)
 {
     struct pids refused = {.list = NULL};
 
-    if (job->is_gone)
+    if (job->state == JOB_GONE)
         return;
-    if (!job->is_killed)
+    if (job->state < JOB_KILLED)
         job->stuck_at = hf_time_add(now, STUCK_AFTER);
-    job->is_killed = true;
+    advance(job, JOB_KILLED);
     termination_clear(&job->termination);
     guardian_note_termination(&job->guardian);
     job->give_up_at = hf_time_min(job->give_up_at, give_up_at);
@@ -421,14 +423,14 @@ struct hf_time job_wake_at(const struct job *job)
 {
     struct hf_time at = HF_TIME_NEVER;
 
-    if (job->is_gone || job->given_up)
+    if (job->state >= JOB_GIVEN_UP)
         return at;
     at = hf_time_min(guardian_wake_at(&job->guardian), job->resume_at);
     at = hf_time_min(at, job->stop_check_at);
     at = hf_time_min(at, termination_wake_at(&job->termination));
-    if (job->is_terminating && !job->is_killed)
+    if (job->state == JOB_TERMINATING)
         at = hf_time_min(at, job->kill_at);
-    if (job->is_killed) {
+    if (job->state == JOB_KILLED) {
         at = hf_time_min(at, job->retry_at);
         at = hf_time_min(at, job->stuck_at);
         return hf_time_min(at, job->give_up_at);
@@ -440,7 +442,7 @@ struct hf_time job_wake_at(const struct job *job)
 
 int job_hangup_fd(const struct job *job)
 {
-    return is_waiting_for_leftovers(job) ? job->daemons.fd : -1;
+    return job->state == JOB_LEFTOVERS ? job->daemons.fd : -1;
 }
 
 /*
@@ -455,8 +457,7 @@ int job_hangup_fd(const struct job *job)
 static void check_for_daemons(struct job *job, struct hf_time now)
 {
     job->daemons_at = HF_TIME_NEVER;
-    if (!is_waiting_for_leftovers(job) ||
-        !daemons_marker_is_closed(&job->daemons))
+    if (job->state != JOB_LEFTOVERS || !daemons_marker_is_closed(&job->daemons))
         return;
     if (daemons_only(&job->daemons, &job->tree)) {
         job->leftovers_at = job->report_at = HF_TIME_NEVER;
@@ -476,7 +477,7 @@ static void check_for_daemons(struct job *job, struct hf_time now)
 static void handle_leftovers(struct job *job, struct hf_time now)
 {
     job->leftovers_at = HF_TIME_NEVER;
-    if (!is_waiting_for_leftovers(job))
+    if (job->state != JOB_LEFTOVERS)
         return;
     if (job->leftover == LEFTOVER_WAIT && is_output_mailed() &&
         daemons_all_detached(&job->tree))
@@ -491,13 +492,13 @@ static void handle_leftovers(struct job *job, struct hf_time now)
 static void report_detached(struct job *job)
 {
     job->report_at = HF_TIME_NEVER;
-    if (is_waiting_for_leftovers(job))
+    if (job->state == JOB_LEFTOVERS)
         job_report_leftovers(job);
 }
 
 static void kill_after_grace(struct job *job, struct hf_time now)
 {
-    if (job->has_end_request && !job->is_gone)
+    if (job->has_end_request)
         say(job->say, "the rest of the job has not ended in time: sent "
                       "SIGKILL; --grace allows more time");
     job_kill(job, HF_TIME_NEVER, now);
@@ -509,21 +510,20 @@ void job_tick(struct job *job, struct hf_time now)
     continue_termination(job, now);
     if (hf_time_reached(job->resume_at, now))
         continue_stopped(job);
-    if (job->is_terminating && !job->is_killed &&
-        hf_time_reached(job->kill_at, now))
+    if (job->state == JOB_TERMINATING && hf_time_reached(job->kill_at, now))
         kill_after_grace(job, now);
-    if (job->is_killed && hf_time_reached(job->retry_at, now)) {
+    if (job->state == JOB_KILLED && hf_time_reached(job->retry_at, now)) {
         job_kill(job, HF_TIME_NEVER, now);
         job_handle_changes(job, now);
     }
-    if (job->is_gone)
+    if (job->state == JOB_GONE)
         return;
     if (hf_time_reached(job->stuck_at, now)) {
         job_report_stuck(job);
         job->stuck_at = HF_TIME_NEVER;
     }
     if (hf_time_reached(job->give_up_at, now))
-        job->given_up = true;
+        advance(job, JOB_GIVEN_UP);
     check_for_daemons(job, now);
     if (hf_time_reached(job->leftovers_at, now))
         handle_leftovers(job, now);
@@ -577,7 +577,7 @@ bool job_wants_stop(struct job *job, struct hf_time now)
     detect_unreported_stop(job, now);
     is_new = job->must_stop_self && job->is_stopped;
     job->must_stop_self = false;
-    if (!is_new || job->is_terminating || job->is_killed)
+    if (!is_new || job->state >= JOB_TERMINATING)
         return false;
     /* Without a terminal there is no shell to resume lockrun. */
     return signals_have_terminal() && is_still_stopped(job);

@@ -24,7 +24,23 @@
 #include "process/termination.h"
 #include "process/tree.h"
 
+/* How far the job is from its end. The state only moves down this list, and may
+ * skip entries. */
+enum job_state {
+    JOB_RUNNING,
+    /* The command has exited, and nobody is ending the rest of the job. */
+    JOB_LEFTOVERS,
+    JOB_TERMINATING, /* the job is being ended with SIGTERM */
+    JOB_KILLED,      /* SIGKILL was sent to all processes */
+    /* Some processes survived SIGKILL, and we have stopped waiting for them. */
+    JOB_GIVEN_UP,
+    /* No process of the job is left, or the remaining ones were deliberately
+     * left running. */
+    JOB_GONE
+};
+
 struct job {
+    enum job_state state;
     const struct say *say;
     struct tree tree;
     struct guardian guardian;
@@ -37,15 +53,8 @@ struct job {
     bool has_ended;
     int status;  /* the command's exit status, 128+n after signal n */
     int died_of; /* the signal that killed the command, or 0 */
-    /* No process of the job is left, or the remaining ones were deliberately
-     * left running. */
-    bool is_gone;
-    /* Some processes survived SIGKILL, and we have stopped waiting for them. */
-    bool given_up;
 
     struct termination termination;
-    bool is_terminating; /* the job is being ended with SIGTERM */
-    bool is_killed;      /* SIGKILL was sent to all processes */
     /* When SIGKILL follows SIGTERM; HF_TIME_NEVER if that is left to a call of
      * job_kill. */
     struct hf_time kill_at;
@@ -168,7 +177,7 @@ void job_terminate(struct job *job, struct hf_span left, struct hf_time now);
  * period is over. */
 void job_end(struct job *job, struct hf_time now);
 /* Sends SIGKILL to all processes. If some are still there at `give_up_at`,
- * job_tick sets `given_up`. */
+ * job_tick moves to JOB_GIVEN_UP. */
 void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now);
 
 /* Returns when job_tick is due, or HF_TIME_NEVER. */

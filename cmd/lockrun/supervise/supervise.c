@@ -410,13 +410,13 @@ static bool notice_end(struct run *run)
     const struct job_end end = {
         .status = job->status,
         .died_of = job->died_of,
-        .has_survivors = !job->is_gone,
+        .has_survivors = job->state != JOB_GONE,
         .was_told_to_end = job_was_told_to_end(job),
         .was_ended_by_guardian =
             job->was_ended_by_guardian || job->guardian.was_late,
     };
 
-    if (!job->is_gone && !job->given_up)
+    if (job->state < JOB_GIVEN_UP)
         return false;
     run_read_clocks(run);
     fsm_job_ended(&run->fsm, &end);
