@@ -309,9 +309,8 @@ static bool send_for_grant(struct remote *remote, struct flight *flight,
  * granted. To do so, we send a RELEASE to the arbiter that is handling the
  * ACQUIRE. That arbiter may have lost contact with the store without knowing it
  * yet. So we also send a WITHDRAW, preferably to another arbiter. The WITHDRAW
- * makes the store refuse this grant id. The WITHDRAW is skipped if there is
- * only one address and no more than one attempt of the ACQUIRE can still take
- * effect.
+ * makes the store refuse this grant id. If the key was granted but the answer
+ * has not reached us, only the WITHDRAW gives the run's period back.
  */
 static void cancel_acquire(struct remote *remote, struct flight *flight)
 {
@@ -320,8 +319,6 @@ static void cancel_acquire(struct remote *remote, struct flight *flight)
     hf_failover_clear(&flight->failover);
     (void)send_for_grant(remote, flight, endpoints->current, HF_REQUEST_RELEASE,
                          0);
-    if (endpoints->count == 1 && flight->failover.stray_copies <= 1)
-        return;
     for (size_t i = 1; i <= endpoints->count; i++) {
         if (send_for_grant(remote, flight,
                            (endpoints->current + i) % endpoints->count,
