@@ -18,8 +18,9 @@ void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
                            sys->wall(sys));
 }
 
-bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
-                  const struct hf_request *request, struct hf_time until)
+static bool await_answer(struct hf_sys *sys, struct hf_transport *transport,
+                         const struct hf_call_sleeper *sleeper,
+                         const struct hf_request *request, struct hf_time until)
 {
     const struct hf_transport_ops *ops = transport->ops;
 
@@ -27,6 +28,7 @@ bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
         struct hf_time now = sys->steady(sys);
         struct hf_request *answered = ops->next(transport, now, sys->wall(sys));
         struct pollfd watched = {.fd = ops->fd(transport), .events = POLLIN};
+        struct hf_time at;
 
         if (answered == request)
             return true;
@@ -34,9 +36,18 @@ bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
             continue;
         if (hf_time_reached(until, now))
             return false;
-        hf_sys_poll(sys, &watched, 1,
-                    hf_time_min(until, ops->wake_at(transport)));
+        at = hf_time_min(until, ops->wake_at(transport));
+        if (!sleeper)
+            hf_sys_poll(sys, &watched, 1, at);
+        else if (!sleeper->sleep(sleeper->context, watched.fd, at))
+            return false;
     }
+}
+
+bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
+                  const struct hf_request *request, struct hf_time until)
+{
+    return await_answer(sys, transport, NULL, request, until);
 }
 
 void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
@@ -47,12 +58,19 @@ void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
 }
 
 static enum hf_err call_once(struct hf_sys *sys, struct hf_transport *transport,
+                             const struct hf_call_sleeper *sleeper,
                              struct hf_request *request, struct hf_error *error)
 {
+    struct hf_time until;
+
     hf_call_begin(sys, transport, request);
-    if (!hf_call_wait(sys, transport, request,
-                      hf_time_add(sys->steady(sys), ANSWER_LIMIT))) {
+    until = hf_time_add(sys->steady(sys), ANSWER_LIMIT);
+    if (!await_answer(sys, transport, sleeper, request, until)) {
         hf_call_cancel(sys, transport, request);
+        if (!hf_time_reached(until, sys->steady(sys)))
+            return hf_error_set(
+                error, HF_ERR_UNAVAILABLE,
+                "interrupted before the lock store had answered");
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the lock store did not answer within 30 s");
     }
@@ -66,6 +84,7 @@ static enum hf_err call_once(struct hf_sys *sys, struct hf_transport *transport,
 /* Fetch the remaining pages of a LIST, and merge them into its answer. */
 static enum hf_err follow_pages(struct hf_sys *sys,
                                 struct hf_transport *transport,
+                                const struct hf_call_sleeper *sleeper,
                                 struct hf_request *list, struct hf_error *error)
 {
     struct hf_records *all = &list->out.records;
@@ -77,7 +96,7 @@ static enum hf_err follow_pages(struct hf_sys *sys,
         memset(&page.out, 0, sizeof(page.out));
         memcpy(page.in.list.after, all->next, HF_CURSOR_SIZE);
         page.in.list.limit = HF_CALL_FURTHER_PAGE;
-        err = call_once(sys, transport, &page, error);
+        err = call_once(sys, transport, sleeper, &page, error);
         if (!err && !hf_request_merge(list, &page))
             err =
                 hf_error_set(error, HF_ERR_NOMEM,
@@ -97,6 +116,7 @@ static enum hf_err follow_pages(struct hf_sys *sys,
  */
 static enum hf_err show_by_pages(struct hf_sys *sys,
                                  struct hf_transport *transport,
+                                 const struct hf_call_sleeper *sleeper,
                                  struct hf_request *show,
                                  struct hf_error *error)
 {
@@ -108,7 +128,7 @@ static enum hf_err show_by_pages(struct hf_sys *sys,
     show->kind = HF_REQUEST_LIST;
     show->in.list =
         (struct hf_list_in){.limit = HF_STORE_LIST_MAX, .all = true};
-    err = hf_call(sys, transport, show, error);
+    err = hf_call_with(sys, transport, sleeper, show, error);
     show->kind = HF_REQUEST_SHOW;
     show->in.list.limit = 0;
     for (size_t i = 0; i < all->info_count; i++) {
@@ -120,18 +140,25 @@ static enum hf_err show_by_pages(struct hf_sys *sys,
     return err;
 }
 
-enum hf_err hf_call(struct hf_sys *sys, struct hf_transport *transport,
-                    struct hf_request *request, struct hf_error *error)
+enum hf_err hf_call_with(struct hf_sys *sys, struct hf_transport *transport,
+                         const struct hf_call_sleeper *sleeper,
+                         struct hf_request *request, struct hf_error *error)
 {
-    enum hf_err err = call_once(sys, transport, request, error);
+    enum hf_err err = call_once(sys, transport, sleeper, request, error);
 
     if (!err && request->kind == HF_REQUEST_LIST && request->in.list.all &&
         request->out.records.more)
-        return follow_pages(sys, transport, request, error);
+        return follow_pages(sys, transport, sleeper, request, error);
     if (!err && request->kind == HF_REQUEST_SHOW && !request->in.list.limit &&
         request->out.records.more)
-        return show_by_pages(sys, transport, request, error);
+        return show_by_pages(sys, transport, sleeper, request, error);
     return err;
+}
+
+enum hf_err hf_call(struct hf_sys *sys, struct hf_transport *transport,
+                    struct hf_request *request, struct hf_error *error)
+{
+    return hf_call_with(sys, transport, NULL, request, error);
 }
 
 uint32_t hf_call_page_size(const struct hf_transport *transport)

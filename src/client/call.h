@@ -29,6 +29,19 @@ enum { HF_CALL_FURTHER_PAGE = 200 };
 enum hf_err hf_call(struct hf_sys *sys, struct hf_transport *transport,
                     struct hf_request *request, struct hf_error *error);
 
+/* A caller's own way to sleep during a call, so that it can handle signals. */
+struct hf_call_sleeper {
+    /* Sleep until `fd` is readable or the time `at` has come, or for a shorter
+     * time. Return false to cancel the call, which then fails with UNAVAILABLE.
+     */
+    bool (*sleep)(void *context, int fd, struct hf_time at);
+    void *context;
+};
+/* Like hf_call, but sleep through `sleeper` unless it is NULL. */
+enum hf_err hf_call_with(struct hf_sys *sys, struct hf_transport *transport,
+                         const struct hf_call_sleeper *sleeper,
+                         struct hf_request *request, struct hf_error *error);
+
 /* Submit a request without waiting. Use this and the next two functions instead
  * of hf_call for a request that may take longer than 30 s. */
 void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,

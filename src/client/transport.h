@@ -73,6 +73,11 @@ struct hf_transport {
      * yet. It is NULL for an arbiter. */
     const char *path;
     unsigned int missing_features; /* bits of enum hf_feature */
+    /* When the owner's time to wait is over, or 0 for no limit. The owner may
+     * change this for later requests. A request to an arbiter that has no
+     * `needed_by` fails 5 s after this time or after it was submitted,
+     * whichever is later. */
+    struct hf_time wait_until;
 };
 
 /* Return whether the service behind the transport has this feature. */

@@ -57,3 +57,30 @@ is_interrupted() {
     grep -q '"token"' withheld
     within 20 "${L[@]}" --once-per=month -- true
 }
+
+@test "a signal ends the wait for the list of slots" {
+    withholds 'GET /v1/locks'
+    is_interrupted --slots=1 -w 5m
+}
+
+@test "a signal ends the wait for the record of --expect-every" {
+    withholds 'PUT /v1/expected'
+    is_interrupted --expect-every=1h
+}
+
+@test "a signal ends the search for an outer lockrun" {
+    holds a t/n/k --shared
+    withholds 'GET /v1/locks'
+    is_interrupted --verbose -w 5m
+}
+
+@test "-w limits the wait for an arbiter that hangs" {
+    kill -STOP "$arbiter_pid"
+    exits 69 arbiter.socket timeout -s KILL 20 "${L[@]}" -w 1 -- true
+}
+
+@test "-w limits the wait for a grant, and gives the key back" {
+    withholds 'POST /v1/locks/'
+    exits 69 relay timeout -s KILL 20 "${L[@]}" --store=unix:relay -w 1 --once-per=month -- true
+    within 20 "${L[@]}" --once-per=month -- true
+}

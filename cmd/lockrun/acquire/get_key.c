@@ -3,10 +3,9 @@
 #include "cmd/lockrun/acquire/get_key.h"
 
 #include <inttypes.h>
-#include <time.h>
+#include <string.h>
 #include <unistd.h>
 
-#include "client/call.h"
 #include "client/local/refusals.h"
 #include "cmd/lockrun/acquire/nested.h"
 #include "cmd/lockrun/holder/busy.h"
@@ -19,7 +18,7 @@
 /* How long we wait for a killed holder's job to end, and the interval at which
  * we check. */
 #define DYING_WAIT hf_span_ms(500)
-enum { DYING_STEP_NS = 3000000 };
+#define DYING_STEP hf_span_ms(3)
 
 void run_choose_key(struct run *run)
 {
@@ -63,7 +62,7 @@ void run_list_slots(struct run *run)
     bool has_failed;
 
     slots_list_request(&run->fsm.slots, &list);
-    has_failed = hf_call(run->sys, run->fsm.transport, &list, &error) ||
+    has_failed = run_call(run, &list, &error) ||
                  slots_filter_list(&run->fsm.slots, &list, &error);
     /* The call may have been long, and its failure may end the run. */
     run_take_signal(run);
@@ -175,6 +174,26 @@ void run_report_signal(struct run *run)
 /* ---- a refusal ----------------------------------------------------------- */
 
 /*
+ * Reads the record *info from the store again, in order to learn the state of
+ * its lease. *info stays unchanged if the store does not answer or no longer
+ * has the record. Each call opens a second connection to the store, so call
+ * this only after the key has been refused.
+ */
+static void refresh_holder(struct run *run, struct hf_hold_info *info)
+{
+    struct hf_request request;
+
+    run_show_key(run, &request);
+    for (size_t i = 0; i < request.out.records.info_count; i++) {
+        if (request.out.records.infos[i].kind == info->kind &&
+            memcmp(request.out.records.infos[i].who.grant, info->who.grant,
+                   sizeof(info->who.grant)) == 0)
+            *info = request.out.records.infos[i];
+    }
+    hf_request_clear(&request);
+}
+
+/*
  * Called when the key was refused. If the holder's lockrun has just been
  * killed, its guardian process (process/guardian.h) is ending the job, and the
  * key may be free in a moment. A refusal would then name a holder that is gone
@@ -184,18 +203,16 @@ void run_report_signal(struct run *run)
 void run_await_dying_holder(struct run *run)
 {
     struct hf_time limit = hf_time_add(run->fsm.now, DYING_WAIT);
-    const struct timespec step = {.tv_nsec = DYING_STEP_NS};
     struct hf_hold_info holder = *fsm_first_blocker(&run->fsm);
 
-    while (busy_is_dying(&holder) && !hf_time_reached(limit, run->fsm.now)) {
-        busy_refresh(&run->store, run->fsm.key, run->sys, &holder);
+    while (run->fsm.phase == PHASE_REFUSED && busy_is_dying(&holder) &&
+           !hf_time_reached(limit, run->fsm.now)) {
+        refresh_holder(run, &holder);
         if (holder.lease_known && holder.proof == HF_PROOF_DEAD) {
             fsm_holder_died(&run->fsm);
             return;
         }
-        /* Signals that arrive here are handled later. */
-        (void)nanosleep(&step, NULL);
-        run_read_clocks(run);
+        (void)run_wait_for(run, -1, 0, hf_time_add(run->fsm.now, DYING_STEP));
     }
 }
 
@@ -240,7 +257,7 @@ static void report_busy(struct run *run)
     (void)hf_buf_printf(&text, "%s ", name_of_lock(run));
     if (holder &&
         (!is_silent || options->on_busy || options->log.index != LOG_TO_NONE)) {
-        busy_refresh(&run->store, run->fsm.key, run->sys, holder);
+        refresh_holder(run, holder);
         busy_describe(holder, run->sys, &text);
     } else {
         (void)hf_buf_add_str(&text, "is taken");

@@ -149,7 +149,7 @@ const struct hf_hold_info *nested_among(const struct hf_request *who)
     return NULL;
 }
 
-bool nested_find(const struct run *run, struct hf_hold_info *outer)
+bool nested_find(struct run *run, struct hf_hold_info *outer)
 {
     const struct hf_request *busy = hf_session_busy(run->fsm.session);
 
@@ -175,12 +175,12 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
     return nested_look_up(run, outer);
 }
 
-bool nested_look_up(const struct run *run, struct hf_hold_info *outer)
+bool nested_look_up(struct run *run, struct hf_hold_info *outer)
 {
     const struct hf_hold_info *found;
     struct hf_request all;
 
-    busy_show(&run->store, run->fsm.key, run->sys, &all);
+    run_show_key(run, &all);
     found = nested_among(&all);
     if (found)
         *outer = *found;

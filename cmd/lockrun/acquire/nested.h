@@ -33,10 +33,10 @@ enum hf_err nested_check(const struct lockrun_options *options, const char *key,
  * sets *outer, if an outer lockrun holds the key. May open a second connection
  * to the store.
  */
-bool nested_find(const struct run *run, struct hf_hold_info *outer);
+bool nested_find(struct run *run, struct hf_hold_info *outer);
 /* Like nested_find, but always asks the store. Use this after an answer that
  * names no holder. */
-bool nested_look_up(const struct run *run, struct hf_hold_info *outer);
+bool nested_look_up(struct run *run, struct hf_hold_info *outer);
 /*
  * Ends a run whose key is held by the outer lockrun `info`. If nested_check
  * refuses, the run fails. Otherwise replaces

@@ -2,7 +2,6 @@
 /* Ends a run; see finish.h. */
 #include "cmd/lockrun/finish/finish.h"
 
-#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -38,6 +37,7 @@ void run_finish(struct run *run)
         job_clear(&run->job);
     if (run->clock_fd >= 0)
         close(run->clock_fd);
+    run->clock_fd = -1;
     report_end(run, outcome->status);
     number = hooks_finish(&run->hooks, outcome->late_signal);
     if (number)
@@ -54,12 +54,7 @@ void run_report_restart(struct run *run)
 
 void run_pause(struct run *run)
 {
-    struct pollfd ready = {.fd = run->signals.fd, .events = POLLIN};
-    struct timespec left = hf_span_to_timespec(
-        hf_time_since(fsm_wake_at(&run->fsm), run->fsm.now));
-
-    (void)ppoll(&ready, 1, &left, NULL);
-    run_take_signal(run);
+    (void)run_wait_for(run, -1, 0, fsm_wake_at(&run->fsm));
     /*
      * Reap the children that have exited. These are our helper processes
      * and, if lockrun is pid 1 of a container, all orphans. The helper for

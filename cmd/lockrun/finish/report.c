@@ -14,7 +14,6 @@
 
 #include "base/duration.h"
 #include "base/escape.h"
-#include "client/call.h"
 #include "cmd/lockrun/holder/naming.h"
 #include "cmd/lockrun/run/run.h"
 
@@ -131,7 +130,7 @@ static void send_output(struct run *run)
 
     memcpy(request.key, run->fsm.key, sizeof(request.key));
     memcpy(request.in.output.text, run->output.tail, HF_OUTPUT_SIZE);
-    if (hf_call(run->sys, run->fsm.transport, &request, &error))
+    if (run_call(run, &request, &error))
         say(&run->say, "%s: the output is not recorded: %s", run_name(run),
             error.text);
     hf_request_clear(&request);
@@ -155,13 +154,10 @@ void report_output(struct run *run, int status)
  */
 static bool finish_output(struct run *run)
 {
-    struct pollfd ready[] = {{.fd = run->output.fd, .events = POLLRDHUP},
-                             {.fd = run->signals.fd, .events = POLLIN}};
+    bool is_done = false;
 
-    while (!ready[0].revents && !run->fsm.outcome.late_signal) {
-        (void)poll(ready, 2, -1);
-        run_take_signal(run);
-    }
+    while (!is_done && !run->fsm.outcome.late_signal)
+        is_done = run_wait_for(run, run->output.fd, POLLRDHUP, HF_TIME_NEVER);
     output_read_tail(&run->output, 0);
     close(run->output.fd);
     return run->output.tail[0];

@@ -54,6 +54,18 @@ bool fsm_waits(const struct fsm *fsm)
     return total_wait_ms(fsm) > 0;
 }
 
+/* Returns the one deadline for all that the run waits for before its job. */
+static struct hf_time wait_until(const struct fsm *fsm)
+{
+    return hf_time_add(fsm->began_at, hf_span_ms(total_wait_ms(fsm)));
+}
+
+/* A run that tries only once leaves its requests their usual timeouts. */
+static void limit_requests(struct fsm *fsm)
+{
+    fsm->transport->wait_until.ns = fsm_waits(fsm) ? wait_until(fsm).ns : 0;
+}
+
 static int64_t remaining_wait_ms(const struct fsm *fsm)
 {
     return total_wait_ms(fsm) -
@@ -93,6 +105,7 @@ void fsm_open_session(struct fsm *fsm, const struct hf_session_options *given)
     /* Opening the store can switch the steady clock to another of the kernel's
      * clocks, so the time to wait cannot count from an earlier reading. */
     fsm->began_at = hf_time_min(fsm->began_at, fsm->now);
+    limit_requests(fsm);
     with.renew_within = RENEW_WITHIN;
     with.ttl_ms =
         options->ttl.is_given ? hf_span_to_ms_up(options->ttl.span) : 0;
@@ -110,12 +123,12 @@ void fsm_open_session(struct fsm *fsm, const struct hf_session_options *given)
 
 static void handle_rules(struct fsm *fsm)
 {
-    fsm->retry_until = HF_TIME_NEVER;
     if (fsm->slots.count) {
         fsm_move(fsm, PHASE_CHOOSING_SLOT);
         return;
     }
     fsm->rules = *hf_session_rules(fsm->session);
+    limit_requests(fsm);
     if (hf_supports(fsm->transport, HF_FEATURE_FAIL_OPEN))
         fsm_emit(fsm, fsm->rules.fails_open ? ACTION_SAVE_RULES
                                             : ACTION_FORGET_RULES);
@@ -151,7 +164,7 @@ void fsm_step_naming(struct fsm *fsm)
         fsm_fail(fsm, &error);
     } else {
         fsm->slots.random = fsm->random;
-        fsm->slots.until = hf_time_add(fsm->now, hf_span_ms(want.wait_ms));
+        fsm->slots.until = wait_until(fsm);
         fsm_move(fsm, PHASE_CHOOSING_SLOT);
     }
 }
@@ -202,12 +215,6 @@ static bool begins_to_wait(const struct fsm *fsm)
 
 static void handle_no_event(struct fsm *fsm)
 {
-    if (hf_time_reached(fsm->retry_until, fsm->now)) {
-        struct hf_error last = fsm->error;
-
-        fsm_fail(fsm, &last);
-        return;
-    }
     if (fsm->phase == PHASE_CHOOSING_SLOT &&
         hf_time_reached(fsm->slots.poll_at, fsm->now)) {
         fsm_emit(fsm, ACTION_LIST_SLOTS);
@@ -231,6 +238,7 @@ static void leave_queue(struct fsm *fsm)
 
 void fsm_end_wait(struct fsm *fsm, int number)
 {
+    fsm->action_count = 0;
     fsm->outcome.status = STATUS_SIGNAL + number;
     fsm->outcome.cause = "signal";
     fsm->outcome.ended_by = number;
@@ -246,6 +254,8 @@ void fsm_outer_found(struct fsm *fsm)
     fsm->action_count = 0;
     if (fsm->phase == PHASE_ASKING)
         leave_queue(fsm);
+    else if (fsm->outcome.late_signal)
+        fsm_end_wait(fsm, fsm->outcome.late_signal);
     else
         fsm_emit(fsm, ACTION_JOIN_OUTER);
 }
@@ -345,14 +355,16 @@ static void handle_failure(struct fsm *fsm)
 
 /* Whether -w covers the failure of the session. An arbiter may become reachable
  * at any moment, as when this host has just booted. Until we have the rules,
- * that includes an arbiter that answers, but cannot use its store. */
+ * that includes an arbiter that answers, but cannot use its store. An operator
+ * may also unseal a store at any moment. */
 static bool waits_for_arbiter(const struct fsm *fsm)
 {
     enum hf_err err = hf_session_error(fsm->session)->code;
     bool may_pass =
         fsm->rules.name[0] ? err == HF_ERR_UNAVAILABLE : hf_err_is_outage(err);
 
-    return may_pass && hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) &&
+    return (may_pass || err == HF_ERR_SEALED) &&
+           hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) &&
            fsm->options->wait.is_given && remaining_wait_ms(fsm) > 2 * RETRY_MS;
 }
 
@@ -366,8 +378,6 @@ void fsm_step_failed(struct fsm *fsm)
         int64_t pause_ms = RETRY_MS + (int64_t)(fsm->random % RETRY_MS);
 
         fsm->resume_at = hf_time_add(fsm->now, hf_span_ms(pause_ms));
-        fsm->retry_until = hf_time_add(fsm->began_at, fsm->options->wait.span);
-        fsm->error = *hf_session_error(fsm->session);
         fsm_emit(fsm, ACTION_CAPTURE_SIGNALS);
         fsm_emit(fsm, ACTION_REPORT_RETRY);
         fsm_move(fsm, PHASE_CONNECTING);

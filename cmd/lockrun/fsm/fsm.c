@@ -17,7 +17,6 @@ void fsm_init(struct fsm *fsm, const struct lockrun_options *options)
         .phase = PHASE_NEW,
         .resume_at = {INT64_MIN},
         .began_at = HF_TIME_NEVER,
-        .retry_until = HF_TIME_NEVER,
         .max_run_at = HF_TIME_NEVER,
     };
 }
@@ -187,8 +186,6 @@ struct hf_time fsm_wake_at(const struct fsm *fsm)
     if (!fsm->session)
         return fsm->resume_at;
     at = hf_session_wake_at(fsm->session);
-    if (fsm->phase == PHASE_READING_RULES)
-        at = hf_time_min(at, fsm->retry_until);
     if (fsm->phase == PHASE_CHOOSING_SLOT)
         at = hf_time_min(at, fsm->slots.poll_at);
     if (fsm->phase == PHASE_RUNNING)
@@ -200,7 +197,8 @@ void fsm_signal(struct fsm *fsm, int number)
 {
     struct outcome *outcome = &fsm->outcome;
 
-    if (fsm_is_acquiring(fsm) || fsm->phase == PHASE_CONNECTING) {
+    if (fsm_is_acquiring(fsm) || fsm->phase == PHASE_CONNECTING ||
+        fsm->phase == PHASE_NAMING || fsm->phase == PHASE_REFUSED) {
         fsm_end_wait(fsm, number);
     } else if (fsm->phase == PHASE_STARTING) {
         outcome->ended_by = number;

@@ -85,9 +85,6 @@ struct fsm {
     /* When the run created its first session, or HF_TIME_NEVER. The time to
      * wait counts from here. */
     struct hf_time began_at;
-    /* When to stop trying to reach an arbiter again; HF_TIME_NEVER unless the
-     * last attempt has failed with `error`. */
-    struct hf_time retry_until;
     struct hf_time asked_at; /* when the key was requested */
     /* We have waited for the job of a killed holder to end, and have asked for
      * the key again. */

@@ -59,6 +59,7 @@ static void set_max_run(struct fsm *fsm)
 
 void fsm_step_starting(struct fsm *fsm)
 {
+    fsm->transport->wait_until.ns = 0;
     fsm->granted_at = fsm->now;
     fsm->outcome.job_token = hf_session_token(fsm->session);
     /* --max-run counts from the grant. */

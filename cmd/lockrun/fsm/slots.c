@@ -129,7 +129,7 @@ bool slots_wait_after_error(struct slots *slots, enum hf_err err,
                             struct hf_time now)
 {
     if ((!hf_err_is_outage(err) && err != HF_ERR_OVERLOADED &&
-         err != HF_ERR_FROZEN) ||
+         err != HF_ERR_SEALED && err != HF_ERR_FROZEN) ||
         hf_time_reached(slots->until, now))
         return false;
     schedule_next_poll(slots, now);

@@ -71,8 +71,8 @@ bool slots_choose(struct slots *slots, const struct hf_request *list,
                   struct hf_time now);
 /*
  * Whether to keep waiting after this error; if so, schedules the next poll.
- * Like a waiter for an ordinary key, we wait through an outage, an overload or
- * a freeze for as long as our time lasts.
+ * Like a waiter for an ordinary key, we wait through an outage, an overload, a
+ * seal or a freeze for as long as our time lasts.
  */
 bool slots_wait_after_error(struct slots *slots, enum hf_err err,
                             struct hf_time now);

@@ -13,7 +13,6 @@
 #include "base/words.h"
 #include "cli/date.h"
 #include "cli/user.h"
-#include "client/call.h"
 #include "process/proc.h"
 
 static const char *const relations[] = {
@@ -136,34 +135,4 @@ bool busy_is_dying(const struct hf_hold_info *info)
 {
     return hf_is_hold(info) && hf_proc_is_ours() && busy_is_here(info) &&
            proc_is_ending((pid_t)info->who.pid);
-}
-
-void busy_show(const struct hf_open_options *store, const char *key,
-               struct hf_sys *sys, struct hf_request *request)
-{
-    struct hf_open_options options = *store;
-    struct hf_transport *transport;
-
-    *request = (struct hf_request){.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
-    options.read_only = true;
-    if (hf_open(sys, &options, &transport, NULL))
-        return;
-    (void)snprintf(request->key, sizeof(request->key), "%s", key);
-    (void)!hf_call(sys, transport, request, NULL);
-    transport->ops->close(transport);
-}
-
-void busy_refresh(const struct hf_open_options *store, const char *key,
-                  struct hf_sys *sys, struct hf_hold_info *info)
-{
-    struct hf_request request;
-
-    busy_show(store, key, sys, &request);
-    for (size_t i = 0; i < request.out.records.info_count; i++) {
-        if (request.out.records.infos[i].kind == info->kind &&
-            memcmp(request.out.records.infos[i].who.grant, info->who.grant,
-                   sizeof(info->who.grant)) == 0)
-            *info = request.out.records.infos[i];
-    }
-    hf_request_clear(&request);
 }

@@ -11,7 +11,6 @@
 #include "base/buf.h"
 #include "base/sys.h"
 #include "base/time.h"
-#include "client/open.h"
 
 /* Longer descriptions are truncated. */
 enum { BUSY_BYTES_MAX = 1500 };
@@ -19,24 +18,6 @@ enum { BUSY_BYTES_MAX = 1500 };
 /* Returns the inode number of our pid namespace, or 0 if it is unknown. A
  * recorded pid is meaningful only in the namespace in which it was recorded. */
 uint64_t busy_pid_namespace(void);
-
-/*
- * Asks the store who holds `key`. Fills request->out.records with all holders
- * and at least the first waiter; the list is empty if the store does not
- * answer. This opens a second connection to the store, because the first is in
- * use for lockrun's own request for the key. The caller clears *request.
- */
-void busy_show(const struct hf_open_options *store, const char *key,
-               struct hf_sys *sys, struct hf_request *request);
-
-/*
- * Reads the record *info from the store again, in order to learn the state of
- * its lease. *info stays unchanged if the store does not answer or no longer
- * has the record. Each call opens a second connection to the store, so call
- * this only after the key has been refused.
- */
-void busy_refresh(const struct hf_open_options *store, const char *key,
-                  struct hf_sys *sys, struct hf_hold_info *info);
 
 /* Whether the holder runs on this host and in our pid namespace, so that its
  * recorded pid is meaningful here. */

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/call.h"
 #include "cmd/lockrun/holder/naming.h"
 #include "cmd/lockrun/run/run.h"
 
@@ -21,7 +20,7 @@ static enum hf_err find_key(struct run *run, struct hf_error *error)
 
     snprintf(request.class_name, sizeof(request.class_name), "%s",
              run->options->class_name);
-    err = hf_call(run->sys, run->fsm.transport, &request, error);
+    err = run_call(run, &request, error);
     fsm_set_rules(&run->fsm, &request.out.rules);
     hf_request_clear(&request);
     if (!err)
@@ -38,7 +37,7 @@ void run_send_expect(struct run *run)
     struct hf_error error;
 
     fsm_expect_request(&run->fsm, &request);
-    if (hf_call(run->sys, run->fsm.transport, &request, &error))
+    if (run_call(run, &request, &error))
         say(&run->say, "%s: %s is not recorded: %s", run_name(run),
             request.in.acquire.has_succeeded ? "this success"
                                              : "--expect-every",
@@ -75,7 +74,7 @@ void run_record_not_started(struct run *run, int status)
     if (!err && run->options->expect_every.is_given)
         run_send_expect(run);
     fsm_address_record(&run->fsm, &request);
-    if (err || hf_call(run->sys, run->fsm.transport, &request, &error))
+    if (err || run_call(run, &request, &error))
         say_step(&run->say, "this run is not recorded: %s", error.text);
     hf_request_clear(&request);
 }

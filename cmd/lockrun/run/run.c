@@ -7,8 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/call.h"
 #include "cmd/lockrun/process/clock_watch.h"
 #include "cmd/lockrun/process/ending_signal.h"
+
+/* After a signal, a request that records the outcome gets this much longer. */
+#define LAST_RECORD hf_span_ms(1000)
 
 void run_read_clocks(struct run *run)
 {
@@ -35,25 +39,93 @@ static int fd_of(const struct hf_session *session)
     return session ? hf_session_fd(session) : -1;
 }
 
-void run_wait(struct run *run, struct hf_time at)
+/* The one place where a run waits for its store or its job. Returns whether
+ * `awaited` is ready. */
+static bool sleep_until(struct run *run, struct pollfd awaited,
+                        struct hf_time at)
 {
     struct fsm *fsm = &run->fsm;
     struct pollfd ready[] = {
         {.fd = run->clock_fd, .events = POLLIN},
         {.fd = run->signals.fd, .events = POLLIN},
-        {.fd = fd_of(fsm->session), .events = POLLIN},
+        awaited,
         {.fd = fsm->phase == PHASE_RUNNING ? run->job.events_fd : -1,
          .events = POLLPRI},
         {.fd = job_hangup_fd(&run->job)},
     };
 
-    hf_sys_poll(run->sys, ready, sizeof(ready) / sizeof(ready[0]),
-                hf_time_min(at, fsm_wake_at(fsm)));
+    hf_sys_poll(run->sys, ready, sizeof(ready) / sizeof(ready[0]), at);
     run_read_clocks(run);
     if (ready[0].revents) {
         clock_watch_reset(run->clock_fd);
         fsm_clock_was_set(fsm);
     }
+    return ready[2].revents != 0;
+}
+
+void run_wait(struct run *run, struct hf_time at)
+{
+    struct pollfd session = {.fd = fd_of(run->fsm.session), .events = POLLIN};
+
+    (void)sleep_until(run, session, hf_time_min(at, fsm_wake_at(&run->fsm)));
+}
+
+bool run_wait_for(struct run *run, int fd, short events, struct hf_time at)
+{
+    bool is_ready =
+        sleep_until(run, (struct pollfd){.fd = fd, .events = events}, at);
+
+    run_take_signal(run);
+    return is_ready;
+}
+
+struct call {
+    struct run *run;
+    struct hf_time cancel_at;
+};
+
+static bool sleep_in_call(void *context, int fd, struct hf_time at)
+{
+    struct call *call = context;
+    const struct fsm *fsm = &call->run->fsm;
+    enum phase phase = fsm->phase;
+
+    if (fsm->outcome.late_signal)
+        call->cancel_at =
+            hf_time_min(call->cancel_at, hf_time_add(fsm->now, LAST_RECORD));
+    (void)run_wait_for(call->run, fd, POLLIN, hf_time_min(at, call->cancel_at));
+    return fsm->phase == phase && !hf_time_reached(call->cancel_at, fsm->now);
+}
+
+static enum hf_err call_on(struct run *run, struct hf_transport *transport,
+                           struct hf_request *request, struct hf_error *error)
+{
+    struct call call = {run, HF_TIME_NEVER};
+    const struct hf_call_sleeper sleeper = {sleep_in_call, &call};
+
+    run_read_clocks(run);
+    return hf_call_with(run->sys, transport, &sleeper, request, error);
+}
+
+enum hf_err run_call(struct run *run, struct hf_request *request,
+                     struct hf_error *error)
+{
+    return call_on(run, run->fsm.transport, request, error);
+}
+
+void run_show_key(struct run *run, struct hf_request *request)
+{
+    struct hf_open_options options = run->store;
+    struct hf_transport *transport;
+
+    *request = (struct hf_request){.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
+    options.read_only = true;
+    if (hf_open(run->sys, &options, &transport, NULL))
+        return;
+    transport->wait_until = run->fsm.transport->wait_until;
+    memcpy(request->key, run->fsm.key, sizeof(request->key));
+    (void)!call_on(run, transport, request, NULL);
+    transport->ops->close(transport);
 }
 
 void run_take_signal(struct run *run)

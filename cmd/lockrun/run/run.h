@@ -65,6 +65,21 @@ void run_read_clocks(struct run *run);
  * or the time `at` has come. Then reads the clocks.
  */
 void run_wait(struct run *run, struct hf_time at);
+/* Like run_wait while no job runs, but watches only `fd` (or -1) for the
+ * poll(2) `events`, and then calls run_take_signal. Returns whether `fd` is
+ * ready. */
+bool run_wait_for(struct run *run, int fd, short events, struct hf_time at);
+/* Like hf_call on the run's store, while no job runs. A signal that asks for
+ * the end cancels the call, and may change the phase of the state machine. */
+enum hf_err run_call(struct run *run, struct hf_request *request,
+                     struct hf_error *error);
+/*
+ * Asks the store who holds the run's key. Fills request->out.records with all
+ * holders and at least the first waiter; the list is empty if the store does
+ * not answer. This opens a second connection to the store, because the first is
+ * in use for lockrun's own request for the key. The caller clears *request.
+ */
+void run_show_key(struct run *run, struct hf_request *request);
 /* Passes a signal that asks for the end, if one has arrived, to the state
  * machine. Call this only while no job runs. */
 void run_take_signal(struct run *run);

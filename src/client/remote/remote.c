@@ -28,6 +28,8 @@ enum { TARGET_MAX = 8192 };
 #define HEDGE_WRITE hf_span_ms(4000)
 /* The minimum timeout of a renewal, however little is left of the lease. */
 #define RENEW_TIMEOUT_MIN hf_span_ms(1000)
+/* How long an answer may take after hf_transport.wait_until. */
+#define LAST_ANSWER hf_span_ms(5000)
 
 /* A request that is in flight, with all its attempts. */
 struct flight {
@@ -36,6 +38,7 @@ struct flight {
     struct hf_buf body;
     struct hf_time until;      /* when an ACQUIRE stops waiting for the key */
     struct hf_time overdue_at; /* when to set request->is_slow */
+    struct hf_time give_up_at; /* see hf_transport.wait_until */
     struct flight *next;
     struct hf_failover failover;
 };
@@ -98,6 +101,10 @@ static struct flight *flight_new(struct remote *remote,
             ? hf_time_add(now, hf_span_ms(request->in.acquire.wait_ms))
             : now;
     flight->overdue_at = HF_TIME_NEVER;
+    flight->give_up_at = HF_TIME_NEVER;
+    if (remote->transport.wait_until.ns && !request->needed_by.ns)
+        flight->give_up_at = hf_time_add(
+            hf_time_max(remote->transport.wait_until, now), LAST_ANSWER);
     flight->failover.http = remote->http;
     hf_buf_init(&flight->target, TARGET_MAX);
     hf_buf_init(&flight->body, HF_WIRE_REQUEST_MAX);
@@ -159,6 +166,14 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
         plan.hedge_after = HF_SPAN_FOREVER;
         flight->failover.at_most_once = true;
         break;
+    }
+    /* Silent arbiters must not use up the time before each address is asked. */
+    if (flight->give_up_at.ns != INT64_MAX && !flight->failover.at_most_once) {
+        struct hf_span share =
+            hf_span_max(hf_time_since(flight->give_up_at, now), LAST_ANSWER);
+
+        share.ns /= (int64_t)flight->failover.http->endpoints.count;
+        plan.hedge_after = hf_span_min(plan.hedge_after, share);
     }
     flight->failover.plan = plan;
     hf_failover_begin(&flight->failover, now);
@@ -430,6 +445,13 @@ static void advance_flight(struct remote *remote, struct flight *flight,
         }
         if (hf_failover_step(&flight->failover, now))
             continue;
+        if (hf_time_reached(flight->give_up_at, now)) {
+            request->answer = HF_ANSWER_FAILED;
+            (void)hf_failover_error(&flight->failover, &request->error);
+            if (request->kind == HF_REQUEST_ACQUIRE)
+                cancel_acquire(remote, flight);
+            break;
+        }
         if (hf_time_reached(flight->overdue_at, now)) {
             flight->overdue_at = HF_TIME_NEVER;
             request->is_slow = true;
@@ -476,9 +498,11 @@ static struct hf_time remote_wake_at(struct hf_transport *transport)
     if (remote->answered.first)
         return (struct hf_time){INT64_MIN};
     for (const struct flight *flight = remote->flights; flight;
-         flight = flight->next)
+         flight = flight->next) {
         at = hf_time_min(hf_time_min(at, flight->overdue_at),
                          hf_retry_wake_at(&flight->failover.retry));
+        at = hf_time_min(at, flight->give_up_at);
+    }
     return at;
 }
 
