@@ -129,6 +129,37 @@ authority() {
     lacks log 'expire|kept the old|enroll'
 }
 
+@test "after an edit of store, a job takes new credentials, but not those of another CA" {
+    lifetime=600 port=$(free_port)
+    rotate one
+    serve
+    settings web1 "$port" arbiter
+    on web1 lockrun --key=t/k --ttl=30s -- \
+        sh -c 'echo "$LOCK_STATE" >state; until [ -e end ]; do sleep 0.1; done' 3>&- &
+    job=$!
+    within 30 test -s state
+    deadline() { grep '^deadline ' "$(<state)"; }
+    has_moved() { deadline | grep -vxF "$1"; }
+    reconnects() {
+        arbiter_stop
+        serve
+        within 30 has_moved "$(deadline)"
+    }
+    new_ca two
+    cat two.pem >>bundle
+    sed -i s/127.0.0.1/localhost/ web1.yaml
+    rotate two
+    reconnects
+    new_ca other
+    cp other.pem bundle
+    svid moved web1 other
+    settings moved 1 arbiter
+    mv moved.yaml web1.yaml
+    reconnects
+    touch end
+    wait "$job"
+}
+
 @test "a client accepts only the SPIFFE ID that it is given, and only from its CA" {
     lifetime=600 port=$(free_port)
     rotate one

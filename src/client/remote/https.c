@@ -339,9 +339,22 @@ static bool has_usable_pair(const struct hf_config *fresh,
            hf_is_key_of(fresh->certificate, fresh->key);
 }
 
+/* Return whether two configurations are for the same installation. Its
+ * addresses may be edited, and a CA may be added or removed at the same time.
+ */
+static bool is_same_installation(const struct hf_config *fresh,
+                                 const struct hf_config *used)
+{
+    if (strcmp(fresh->store, used->store) == 0)
+        return true;
+    return fresh->ca && used->ca &&
+           (strstr(fresh->ca, used->ca) || strstr(used->ca, fresh->ca));
+}
+
 /* Read the credentials again, since a job may run for longer than its
  * certificate is valid. The old credentials stay in use if the files are
- * incomplete or invalid, or if the configuration now names another store. */
+ * incomplete or invalid, or if the configuration is now for another
+ * installation. */
 static void read_credentials(struct https_client *client)
 {
     struct hf_config config;
@@ -351,10 +364,12 @@ static void read_credentials(struct https_client *client)
     if (!client->config.store ||
         hf_config_read(&client->sys, hf_config_file(), &config, &error))
         return;
-    if (config.store && strcmp(config.store, client->config.store) == 0 &&
+    if (config.store &&
         !hf_config_read_credentials(hf_config_file(), &config, &error) &&
         load_pem(&config.ca) && load_pem(&config.certificate) &&
-        load_pem(&config.key) && has_usable_pair(&config, &client->config)) {
+        load_pem(&config.key) &&
+        is_same_installation(&config, &client->config) &&
+        has_usable_pair(&config, &client->config)) {
         hf_config_clear(&client->config);
         client->config = config;
     } else {
