@@ -196,3 +196,34 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     done
     says 'free: ' lockctl show jobs/fetch-mail
 }
+
+# is_told_to_stop TRAP OPTION...: send SIGTERM to a lockrun whose job handles it with TRAP.
+is_told_to_stop() {
+    rm -f "$D/up"
+    starts told --key t/k --on-failure="touch $D/hooked" "${@:2}" -- \
+        sh -c 'trap "$0" TERM; touch "$1"; while :; do sleep 0.05; done' "$1" "$D/up"
+    within 60 test -e "$D/up"
+    kill "$started"
+    status=0
+    wait "$started" || status=$?
+}
+
+@test "a job that was told to stop is no success for --until-success" {
+    is_told_to_stop 'exit 0' --once-per=month --until-success
+    [ "$status" = 143 ]
+    run lockctl jobs --check
+    [[ $status == 1 && $output == *SIGTERM* ]]
+}
+
+@test "a service that was told to stop has failed only if it exits with an error" {
+    lockrun --key t/k -- true
+    for service in --restart --wait=forever; do
+        is_told_to_stop - $service
+        [ "$status" = 143 ]
+        lockctl jobs --check
+        [ ! -e "$D/hooked" ]
+    done
+    is_told_to_stop 'exit 3' --restart
+    run lockctl jobs --check
+    [[ $status == 1 && $output == *'exit 3'* && -e $D/hooked ]]
+}

@@ -195,7 +195,8 @@ void report_end(struct run *run, int status)
     bool is_refused =
         run->fsm.outcome.cause &&
         strcmp(run->fsm.outcome.cause, hf_err_name(HF_ERR_BUSY)) == 0;
-    bool has_failed = status != 0 && !is_refused;
+    bool has_failed =
+        status != 0 && !is_refused && !run->fsm.outcome.is_planned_stop;
     /* If run->reason is set, the failure has already been printed. */
     bool is_silent = has_failed && !run->reason[0];
 

@@ -16,6 +16,8 @@ struct job_end {
     int died_of;          /* the signal that killed the command, or 0 */
     bool has_survivors;   /* Some processes could not be killed. */
     bool was_told_to_end; /* by a signal to lockrun */
+    int end_request; /* that signal, if it is SIGTERM, SIGINT or SIGQUIT; or 0
+                      */
     /* The guardian ended the job at its deadline, before lockrun did. */
     bool was_ended_by_guardian;
 };
@@ -34,6 +36,9 @@ struct outcome {
      * quota is used up. The flag stays false if the run was refused as a
      * duplicate: the job has had its run in this period. */
     bool was_refused;
+    /* A service has died of the signal that told it to stop. That is no
+     * failure. */
+    bool is_planned_stop;
     bool is_lost; /* The job was started, and has lost its lock. */
     /* The token of the job, or 0 before the grant. It is kept here because
      * --on-failure runs after the session has been freed. */

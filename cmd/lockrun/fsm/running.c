@@ -136,6 +136,7 @@ void fsm_step_running(struct fsm *fsm)
 static enum hf_ending decide_outcome(struct fsm *fsm)
 {
     struct outcome *outcome = &fsm->outcome;
+    int request = outcome->job.end_request;
 
     outcome->is_lost =
         outcome->job.was_ended_by_guardian ||
@@ -152,6 +153,16 @@ static enum hf_ending decide_outcome(struct fsm *fsm)
     }
     outcome->status = outcome->job.status;
     outcome->ended_by = outcome->job.died_of;
+    /* Many jobs exit with 0 when they are told to stop, with their work undone.
+     */
+    if (request && !outcome->status && fsm->job_run.until_success) {
+        outcome->status = STATUS_SIGNAL + request;
+        outcome->ended_by = request;
+    }
+    outcome->is_planned_stop = request && fsm->job_run.is_service &&
+                               outcome->status == STATUS_SIGNAL + request;
+    if (outcome->is_planned_stop)
+        return HF_ENDING_UNKNOWN;
     return outcome->ended_by ? HF_ENDING_SIGNAL : HF_ENDING_EXIT;
 }
 

@@ -188,8 +188,7 @@ bool job_was_told_to_end(const struct job *job)
 {
     int fatal = fatal_signal(job);
 
-    return job->has_end_request ||
-           (fatal && sigismember(&job->received, fatal));
+    return job->end_request || (fatal && sigismember(&job->received, fatal));
 }
 
 static bool must_end_leftovers(const struct job *job)
@@ -235,7 +234,7 @@ void job_signal(struct job *job, const struct arrived *arrived,
 
     sigaddset(&job->received, number);
     if (signal_requests_end(number)) {
-        job->has_end_request = true;
+        job->end_request = number;
         if (arrived->reached_group)
             job->signalled_group = getpgrp();
     }
@@ -498,7 +497,7 @@ static void report_detached(struct job *job)
 
 static void kill_after_grace(struct job *job, struct hf_time now)
 {
-    if (job->has_end_request)
+    if (job->end_request)
         say(job->say, "the rest of the job has not ended in time: sent "
                       "SIGKILL; --grace allows more time");
     job_kill(job, HF_TIME_NEVER, now);

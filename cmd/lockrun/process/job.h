@@ -91,8 +91,8 @@ struct job {
 
     /* The command was started as the leader of a new process group. */
     bool has_own_group;
-    sigset_t received;    /* the signals that were passed to job_signal */
-    bool has_end_request; /* one of them was SIGTERM, SIGINT or SIGQUIT */
+    sigset_t received; /* the signals that were passed to job_signal */
+    int end_request;   /* the last SIGTERM, SIGINT or SIGQUIT of them, or 0 */
     /* The process group that has got such a request, from lockrun or from the
      * terminal; or 0. */
     pid_t signalled_group;

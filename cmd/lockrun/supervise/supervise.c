@@ -411,6 +411,7 @@ static bool notice_end(struct run *run)
         .status = job->status,
         .died_of = job->died_of,
         .has_survivors = job->state != JOB_GONE,
+        .end_request = job->end_request,
         .was_told_to_end = job_was_told_to_end(job),
         .was_ended_by_guardian =
             job->was_ended_by_guardian || job->guardian.was_late,
