@@ -124,6 +124,19 @@ opens() {
     [[ $(lockctl epoch show --check --json) == *'"epoch":1000,"name":"main"'*'"failed_check":""'* ]]
 }
 
+@test "-w outlasts a seal" {
+    begin
+    snapshot
+    restore --initial-cluster-token=other
+    sealed_by cluster-id
+    lockrun --key=t/n/waiter -w forever --verbose -- true 2>"$D/waiter.err" 3>&- &
+    local waiter=$!
+    pids+=("$waiter")
+    within 60 grep -q 'sealed.*trying again' "$D/waiter.err"
+    lockctl epoch advance --reason test --yes --now
+    wait "$waiter"
+}
+
 @test "a snapshot restored under another cluster token seals the store, and its holder is not renewed" {
     begin
     holder 5s
