@@ -59,9 +59,9 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     lockctl freeze t/n/k --until=1h --reason=repair
     exits 87 repair lockrun --key=t/n/k --slots=2 -- true
     exits 87 repair lockctl acquire --pid=$$ t/n/k
-    lockrun --key=t/n/k --slots=2 -w 10m --verbose -- true 2>waiter.err 3>&- &
+    lockrun --key=t/n/k --slots=2 -w 10m --verbose -- true 2>"$D/waiter.err" 3>&- &
     pids+=($!)
-    within 60 grep -q 'repair.*trying again' waiter.err
+    within 60 grep -q 'repair.*trying again' "$D/waiter.err"
     lockctl thaw t/n/k
     wait "${pids[-1]}"
 }

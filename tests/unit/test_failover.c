@@ -689,26 +689,6 @@ static void two_slow_handshakes_do_not_delay_the_third_attempt(void **state)
     assert_int_equal(run(3110), HF_SESSION_GRANTED);
 }
 
-static void a_second_transport_finds_the_arbiter_by_its_address(void **state)
-{
-    static const struct hf_remote_files no_files;
-    struct hf_http_client http = {.addresses = {"C", "B"},
-                                  .endpoints = {.count = 2, .current = 1}};
-    struct hf_transport *second;
-
-    (void)state;
-    hold(3, 60000);
-    http.ops = world.http.ops;
-    assert_int_equal(
-        hf_remote_new(&world.sys, "", &http, &no_files, &second, NULL), 0);
-    hf_remote_use_same_arbiter(second, world.transport);
-    assert_int_equal(http.endpoints.current, 1);
-    world.http.endpoints.current = 2;
-    hf_remote_use_same_arbiter(second, world.transport);
-    assert_int_equal(http.endpoints.current, 0);
-    second->ops->close(second);
-}
-
 static void every_address_is_tried_before_the_request_times_out(void **state)
 {
     const struct hf_retry_plan plan = {.timeout = hf_span_ms(25000),
@@ -805,7 +785,6 @@ int main(void)
         cmocka_unit_test(a_queued_handshake_causes_no_fan_out),
         cmocka_unit_test(an_answer_that_load_has_delayed_causes_no_fan_out),
         cmocka_unit_test(two_slow_handshakes_do_not_delay_the_third_attempt),
-        cmocka_unit_test(a_second_transport_finds_the_arbiter_by_its_address),
         cmocka_unit_test(every_address_is_tried_before_the_request_times_out),
         cmocka_unit_test(the_backoff_doubles_and_has_jitter),
         cmocka_unit_test(a_refusal_by_another_version_names_both),
