@@ -113,6 +113,21 @@ static struct flight *flight_new(struct remote *remote,
     return flight;
 }
 
+/* Hedge early enough that each address is asked before the request is given up.
+ * The last poll of a waiter gets as much time as a new request. */
+static void fit_into_wait(struct flight *flight, struct hf_retry_plan *plan,
+                          struct hf_time now)
+{
+    struct hf_span share;
+
+    flight->give_up_at =
+        hf_time_max(flight->give_up_at, hf_time_add(now, LAST_ANSWER));
+    plan->poll = hf_span_min(plan->poll, plan->wait);
+    share = hf_time_since(flight->give_up_at, hf_time_add(now, plan->poll));
+    share.ns /= (int64_t)flight->failover.http->endpoints.count + 1;
+    plan->hedge_after = hf_span_min(plan->hedge_after, share);
+}
+
 /* Choose the retry policy for the request, and start its attempts. `poll` is
  * how long the arbiter may deliberately delay its answer. */
 static void begin_attempts(struct flight *flight, struct hf_span poll,
@@ -167,14 +182,8 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
         flight->failover.at_most_once = true;
         break;
     }
-    /* Silent arbiters must not use up the time before each address is asked. */
-    if (flight->give_up_at.ns != INT64_MAX && !flight->failover.at_most_once) {
-        struct hf_span share =
-            hf_span_max(hf_time_since(flight->give_up_at, now), LAST_ANSWER);
-
-        share.ns /= (int64_t)flight->failover.http->endpoints.count;
-        plan.hedge_after = hf_span_min(plan.hedge_after, share);
-    }
+    if (flight->give_up_at.ns != INT64_MAX && !flight->failover.at_most_once)
+        fit_into_wait(flight, &plan, now);
     flight->failover.plan = plan;
     hf_failover_begin(&flight->failover, now);
 }
