@@ -16,6 +16,7 @@
  * rule that a newer arbiter has written. */
 static const struct hf_field class_fields[] = {
     HF_CLASS_FIELDS,
+    HF_CLASS_MEMBER("one_per_host", one_per_host, BOOL),
     HF_FIELD_END,
 };
 static const struct hf_field member_fields[] = {

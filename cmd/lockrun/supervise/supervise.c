@@ -410,13 +410,14 @@ static bool notice_end(struct run *run)
     const struct job_end end = {
         .status = job->status,
         .died_of = job->died_of,
-        .has_survivors = !job->is_gone,
+        .has_survivors = job->state != JOB_GONE,
+        .end_request = job->end_request,
         .was_told_to_end = job_was_told_to_end(job),
         .was_ended_by_guardian =
             job->was_ended_by_guardian || job->guardian.was_late,
     };
 
-    if (!job->is_gone && !job->given_up)
+    if (job->state < JOB_GIVEN_UP)
         return false;
     run_read_clocks(run);
     fsm_job_ended(&run->fsm, &end);
@@ -427,7 +428,6 @@ void run_start_job(struct run *run)
 {
     int number;
 
-    watch_stop(&run->watch);
     run_print_store_notice(run);
     /* This may reap children, so it must precede job_init, which lists them. */
     number = take_ending_signal(&run->signals);

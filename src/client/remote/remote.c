@@ -28,6 +28,8 @@ enum { TARGET_MAX = 8192 };
 #define HEDGE_WRITE hf_span_ms(4000)
 /* The minimum timeout of a renewal, however little is left of the lease. */
 #define RENEW_TIMEOUT_MIN hf_span_ms(1000)
+/* How long an answer may take after hf_transport.wait_until. */
+#define LAST_ANSWER hf_span_ms(5000)
 
 /* A request that is in flight, with all its attempts. */
 struct flight {
@@ -36,6 +38,7 @@ struct flight {
     struct hf_buf body;
     struct hf_time until;      /* when an ACQUIRE stops waiting for the key */
     struct hf_time overdue_at; /* when to set request->is_slow */
+    struct hf_time give_up_at; /* see hf_transport.wait_until */
     struct flight *next;
     struct hf_failover failover;
 };
@@ -98,12 +101,31 @@ static struct flight *flight_new(struct remote *remote,
             ? hf_time_add(now, hf_span_ms(request->in.acquire.wait_ms))
             : now;
     flight->overdue_at = HF_TIME_NEVER;
+    flight->give_up_at = HF_TIME_NEVER;
+    if (remote->transport.wait_until.ns && !request->needed_by.ns)
+        flight->give_up_at = hf_time_add(
+            hf_time_max(remote->transport.wait_until, now), LAST_ANSWER);
     flight->failover.http = remote->http;
     hf_buf_init(&flight->target, TARGET_MAX);
     hf_buf_init(&flight->body, HF_WIRE_REQUEST_MAX);
     flight->next = remote->flights;
     remote->flights = flight;
     return flight;
+}
+
+/* Hedge early enough that each address is asked before the request is given up.
+ * The last poll of a waiter gets as much time as a new request. */
+static void fit_into_wait(struct flight *flight, struct hf_retry_plan *plan,
+                          struct hf_time now)
+{
+    struct hf_span share;
+
+    flight->give_up_at =
+        hf_time_max(flight->give_up_at, hf_time_add(now, LAST_ANSWER));
+    plan->poll = hf_span_min(plan->poll, plan->wait);
+    share = hf_time_since(flight->give_up_at, hf_time_add(now, plan->poll));
+    share.ns /= (int64_t)flight->failover.http->endpoints.count + 1;
+    plan->hedge_after = hf_span_min(plan->hedge_after, share);
 }
 
 /* Choose the retry policy for the request, and start its attempts. `poll` is
@@ -162,6 +184,8 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
         flight->failover.at_most_once = true;
         break;
     }
+    if (flight->give_up_at.ns != INT64_MAX && !flight->failover.at_most_once)
+        fit_into_wait(flight, &plan, now);
     flight->failover.plan = plan;
     hf_failover_begin(&flight->failover, now);
 }
@@ -307,9 +331,8 @@ static bool send_for_grant(struct remote *remote, struct flight *flight,
  * granted. To do so, we send a RELEASE to the arbiter that is handling the
  * ACQUIRE. That arbiter may have lost contact with the store without knowing it
  * yet. So we also send a WITHDRAW, preferably to another arbiter. The WITHDRAW
- * makes the store refuse this grant id. The WITHDRAW is skipped if there is
- * only one address and no more than one attempt of the ACQUIRE can still take
- * effect.
+ * makes the store refuse this grant id. If the key was granted but the answer
+ * has not reached us, only the WITHDRAW gives the run's period back.
  */
 static void cancel_acquire(struct remote *remote, struct flight *flight)
 {
@@ -318,8 +341,6 @@ static void cancel_acquire(struct remote *remote, struct flight *flight)
     hf_failover_clear(&flight->failover);
     (void)send_for_grant(remote, flight, endpoints->current, HF_REQUEST_RELEASE,
                          0);
-    if (endpoints->count == 1 && flight->failover.stray_copies <= 1)
-        return;
     for (size_t i = 1; i <= endpoints->count; i++) {
         if (send_for_grant(remote, flight,
                            (endpoints->current + i) % endpoints->count,
@@ -431,6 +452,13 @@ static void advance_flight(struct remote *remote, struct flight *flight,
         }
         if (hf_failover_step(&flight->failover, now))
             continue;
+        if (hf_time_reached(flight->give_up_at, now)) {
+            request->answer = HF_ANSWER_FAILED;
+            (void)hf_failover_error(&flight->failover, &request->error);
+            if (request->kind == HF_REQUEST_ACQUIRE)
+                cancel_acquire(remote, flight);
+            break;
+        }
         if (hf_time_reached(flight->overdue_at, now)) {
             flight->overdue_at = HF_TIME_NEVER;
             request->is_slow = true;
@@ -477,9 +505,11 @@ static struct hf_time remote_wake_at(struct hf_transport *transport)
     if (remote->answered.first)
         return (struct hf_time){INT64_MIN};
     for (const struct flight *flight = remote->flights; flight;
-         flight = flight->next)
+         flight = flight->next) {
         at = hf_time_min(hf_time_min(at, flight->overdue_at),
                          hf_retry_wake_at(&flight->failover.retry));
+        at = hf_time_min(at, flight->give_up_at);
+    }
     return at;
 }
 
@@ -543,22 +573,4 @@ const struct hf_http_client *
 hf_remote_http(const struct hf_transport *transport)
 {
     return ((const struct remote *)transport)->http;
-}
-
-void hf_remote_use_same_arbiter(struct hf_transport *transport,
-                                const struct hf_transport *other)
-{
-    const struct hf_http_client *from;
-    struct hf_http_client *to;
-
-    if (transport->ops != &remote_ops || other->ops != &remote_ops)
-        return;
-    from = hf_remote_http(other);
-    to = remote_of(transport)->http;
-    /* The two lists can differ, because each follows the arbiters by itself. */
-    for (size_t i = 0; i < to->endpoints.count; i++) {
-        if (strcmp(to->addresses[i],
-                   from->addresses[from->endpoints.current]) == 0)
-            to->endpoints.current = i;
-    }
 }
