@@ -24,39 +24,6 @@ static const struct hf_opt common_options[] = {
 };
 
 /* clang-format off */
-static const struct hf_opt acquire_options[] = {
-    OPT(pid, NUMBER, .names = "pid", .argument = "PID", .least = 1,
-        .most = INT32_MAX,
-        .summary = "Hold the key for this process, such as $$. Required.",
-        .help = "Hold the key for the process PID; in a shell script, use "
-                "$$. Required.")
-    OPT(wait, TEXT, .names = "wait", .letters = "w", .argument = "TIME",
-        .summary = "Wait up to TIME for the key, or forever.",
-        .help = "Wait for the key, but no longer than TIME, which may be the "
-                "word forever. By default the lock's class decides whether "
-                "to wait; the built-in classes do not wait.")
-    OPT(is_shared, FLAG, .names = "shared", .letters = "s",
-        .summary = "Share the key with other jobs that use -s.",
-        .help = "Share the key with other jobs that use -s.")
-    OPT(slots, TEXT, .names = "slots", .argument = "N",
-        .help = "Let up to N jobs hold the key at the same time, each in a "
-                "slot of its own.")
-    OPT(is_one_per_host, FLAG, .names = "one-per-host",
-        .help = "If the key has slots, take no slot while another job on "
-                "this host holds one.")
-    OPT(class_name, TEXT, .names = "class", .argument = "NAME",
-        .offer = HF_OFFER_CLASS,
-        .help = "The class of the lock, which is a named set of rules. The "
-                "default is the class named default.")
-    OPT(ttl, TEXT, .names = "ttl", .argument = "TIME",
-        .help = "How long the lease of the lock stays valid if it is not "
-                "renewed.")
-    OPT(note, TEXT, .names = "note", .argument = "TEXT",
-        .help = "A note that is shown to others who find the key taken. The "
-                "default note names the process.")
-    HF_OPT_END,
-};
-
 static const struct hf_opt is_holder_options[] = {
     OPT(token, TEXT, .names = "token", .argument = "TOKEN", .excludes = "whose",
         .summary = "Ask about this token instead of this host.",
@@ -138,7 +105,6 @@ static const struct hf_opt freeze_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")
-    HF_OPT_REFUSED(NULL, "why", "replaced by --reason")
     HF_OPT_END,
 };
 
@@ -203,7 +169,6 @@ static const struct hf_opt advance_options[] = {
                 "last epoch, or too few witnesses answer. Tokens can then "
                 "repeat, if the epoch was advanced after the snapshot was "
                 "taken.")
-    HF_OPT_REFUSED(NULL, "why", "replaced by --reason")
     HF_OPT_END,
 };
 
@@ -392,7 +357,6 @@ static const struct hf_opt watch_options[] = {
         .least = 1, .most = INT64_MAX,
         .summary = "Exit after N changes.",
         .help = "Exit after N changes.")
-    HF_OPT_REFUSED("c", NULL, "replaced by -n")
     HF_OPT_END,
 };
 
@@ -405,7 +369,6 @@ static const struct hf_opt jobs_options[] = {
     OPT(since, TEXT, .names = "since", .argument = "TIME",
         .summary = "Also count the runs since TIME.",
         .help = "Also count the runs since TIME. With --json the default is 24h.")
-    HF_OPT_REFUSED(NULL, "failed", "replaced by --check")
     HF_OPT_END,
 };
 
@@ -484,29 +447,11 @@ static const struct hf_opt ls_options[] = {
         .help = "List what is frozen, by whom, why and until when, instead "
                 "of the holders. The list has all freezes that have not "
                 "ended, and takes no PREFIX.")
-    OPT(is_live, FLAG, .names = "live", .excludes = "view",
-        .summary = "Keep the list up to date on the screen, like top.",
-        .help = "Show the list on the full screen and keep it up to date, "
-                "like top(1). Press q to quit, s to change the sort order, "
-                "the arrow keys (or j and k) to scroll, and space to refresh "
-                "at once.")
-    OPT(is_batch, FLAG, .names = "batch", .letters = "b",
-        .help = "With --live, print the list again and again as plain text, "
-                "instead of using the full screen.")
-    OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N",
-        .least = 1, .most = INT64_MAX,
-        .help = "With --live and --batch, exit after printing the list N "
-                "times.")
-    OPT(every, SPAN, .names = "every", .letters = "d", .argument = "TIME",
-        .least = 100000000, .most = INT64_C(3600000000000),
-        .help = "With --live, refresh the list every TIME, from 100ms to 1h; "
-                "the default is 1s.")
     OPT(sort, WORD, .names = "sort", .letters = "s", .argument = "ORDER",
         .words = list_order_names,
         .summary = "Sort by key, age, waiting or lease.",
         .help = "Sort by key (the default), age (oldest first), waiting "
                 "(longest queue first) or lease (next to expire first).")
-    HF_OPT_REFUSED("c", NULL, "replaced by -n")
     HF_OPT_END,
 };
 /* clang-format on */
@@ -525,18 +470,10 @@ static const struct hf_command commands[] = {
      .operands_least = least,                                                  \
      .operands_most = most,                                                    \
      .offer = HF_OFFER_##offer_,                                               \
-     .is_hidden = LOCKCTL_##id_ == LOCKCTL_COMPLETE ||                         \
-                  LOCKCTL_##id_ == LOCKCTL_KEEPER},
+     .is_hidden = LOCKCTL_##id_ == LOCKCTL_COMPLETE},
 #include "cmd/lockctl/commands.def"
 #undef LOCKCTL_COMMAND
     {.name = NULL},
-};
-
-static const struct hf_retired_command retired_commands[] = {
-    {"held", "is-holder"},
-    {"freezes", "ls --frozen"},
-    {"cluster status", "epoch show --check"},
-    {NULL, NULL},
 };
 
 static const char *const usages[] = {"[OPTION]... COMMAND [OPERAND]...", NULL};
@@ -556,7 +493,7 @@ static const struct hf_exit exits[] = {
         "something to report. For report risk: a waiver is overdue. For "
         "doctor: a check gave a warning."},
     {2, "For is-holder: the answer is unknown. For doctor: a check failed."},
-    {75, "Nothing was changed. For acquire: the key is taken. For release: "
+    {75, "Nothing was changed. For release: "
          "the job is still running. For cluster restore: the cluster is "
          "still running."},
     {0, NULL},
@@ -570,7 +507,6 @@ const struct hf_tool lockctl_tool = {
     .usages = usages,
     .options = common_options,
     .commands = commands,
-    .retired_commands = retired_commands,
     .completer = "lockctl complete",
     .errors = errors,
     .exits = exits,

@@ -15,16 +15,6 @@ struct lockctl_options {
     const char *session;
     const char *key;
     const char *digits;
-    struct hf_opt_number pid;
-    /* `lockctl acquire` does not check the members `wait` through `is_shared`.
-     * It passes them on to lockrun, which checks them. */
-    const char *wait;
-    const char *class_name;
-    const char *ttl;
-    const char *note;
-    const char *slots;
-    bool is_one_per_host;
-    bool is_shared;
     const char *name; /* a host name, or a pattern of host names */
     const char *group;
     const char *until;
@@ -43,8 +33,6 @@ struct lockctl_options {
     bool is_yes;
     bool is_now;
     bool is_unwitnessed;
-    bool is_batch;
-    bool is_live;
     bool lists_waiters;
     bool lists_freezes;
     bool is_all;
@@ -55,7 +43,6 @@ struct lockctl_options {
     bool counts_waiters;
     struct hf_opt_number count;
     struct hf_opt_number keys;
-    struct hf_opt_span every;
     const char *since;
     struct hf_opt_word sort;
 };

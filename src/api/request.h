@@ -694,9 +694,9 @@ struct hf_renew_in {
     size_t hold_count;
     /* How long to wait for a busy local store; see struct hf_store_request. */
     struct hf_time block_until;
-    /* Send this renewal to the next arbiter instead of the current one. Not on
-     * the wire. */
-    bool tries_next;
+    /* For a remote transport: the TTL of the lease, or 0 if it is not known.
+     * Not on the wire. */
+    struct hf_span ttl;
 };
 struct hf_renew_out {
     int64_t ttl_ms;
@@ -1251,9 +1251,9 @@ struct hf_request {
     /* For a remote transport: an answer after this time is useless. 0 means no
      * such time. */
     struct hf_time needed_by;
-    /* For a remote transport: if the sender cancels this ACQUIRE, it will send
-     * a WITHDRAW itself. So the transport need not tell an arbiter of the
-     * cancellation and wait for the answer. */
+    /* For a remote transport: if the sender cancels this ACQUIRE, it will close
+     * the session, which withdraws it. So the transport need not tell an
+     * arbiter of the cancellation and wait for the answer. */
     bool sender_withdraws;
     /* Set by an arbiter: the caller has as many records of jobs as it may, so
      * this request must not create another. */

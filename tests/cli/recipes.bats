@@ -3,7 +3,7 @@
 # Tests the recipes of the manuals and of docs/cron.md. They are extracted from the text and
 # run in cron's environment. A recipe that needs more than the tools, such as systemd, etcd
 # or a database, is tested in the suite that has it.
-load kinds
+load slots_and_periods
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
@@ -387,7 +387,9 @@ posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or 
     touch {1..5}.log
     recipe holdfast-recipes.7 '--slots' | is_silent
     ls {1..5}.log.gz
-    recipe holdfast-recipes.7 'lockctl acquire' | mails 0 'deploying with token *needs no lock'
+    recipe holdfast-recipes.7 '--locked' >deploy
+    chmod +x deploy
+    mails 0 'deploying the shop with token [1-9]*' <<<"$D/deploy 'the shop'"
 }
 
 @test "holdfast-class(5): the class file is valid" {
@@ -407,6 +409,7 @@ posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or 
     holds a backup
     waits b backup
     recipe lockctl.1 'lockctl ls' | mails 0 '*local/default/backup*'
+    recipe lockctl.1 'ls --sort' | mails 0 '*local/default/backup*'
     recipe lockctl.1 'show backup' | mails 0 '*why *held*'
     recipe lockctl.1 'ls --waiting backup' | mails 0 "*$started*"
     recipe lockctl.1 '--since 7d' | mails 0 '*ok*'
@@ -418,8 +421,6 @@ posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or 
 
 @test "lockctl(1): the commands that watch work as printed" {
     a_store
-    behind top.out "$(recipe lockctl.1 'ls --live --batch')"
-    within 20 test -s holds.log
     behind changes "$(recipe lockctl.1 'watch --json team')"
     sees_a_job() { lockrun --key=team/prod/x true && grep -q team/prod/x changes; }
     within 20 sees_a_job

@@ -112,11 +112,22 @@ def one_request_renews_500_keys_through_a_force_release_and_a_killed_arbiter(sce
     client.hold(scene.key)  # rule L8: the session is full
 
 
+@case("L1 L2")
+def a_hundred_sessions_outlive_a_silent_arbiter(scene):
+    client = scene.client(ttl=30)
+    keys = [f"{scene.key}-{number}" for number in range(100)]
+    for key in keys:
+        client.hold(key)
+    scene.proxy.rule = lambda each: each.forward() if each.index else scene.proxy.silence()
+    time.sleep(30)
+    assert all(client.holds(key) for key in keys)
+
+
 @case("S2 L1 L6", BOTH)
 def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(scene):
     dice = random.Random(scene.name)
 
-    def meddle(exchange):
+    def start_proxy(exchange):
         time.sleep(dice.choice([0, 0, 0.05, 0.3]))
         fate = dice.choice(["lose request", "lose answer", "repeat", *["pass"] * 7])
         if fate == "repeat":
@@ -139,7 +150,7 @@ def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(
 
     clients = [scene.client(ttl=15) for _ in range(2)]
     working, tokens = threading.Lock(), []
-    scene.proxy.rule = meddle
+    scene.proxy.rule = start_proxy
     with ThreadPoolExecutor() as pool:
         list(pool.map(take_turns, clients))
     assert tokens == sorted(set(tokens))
@@ -174,7 +185,7 @@ def count_release_turns(client, proxy):
     return turns
 
 
-@case("L1", TOGETHER)
+@case("L1", BOTH)
 def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
     client = scene.client(ttl=120)
     keys = [f"{scene.key}-{number}" for number in range(40)]
@@ -190,7 +201,7 @@ def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
         )
         assert {client.expect("released", key)[1] for key in ended} == {"unavailable"}
         pending -= ended
-    # libholdfast sends eight releases at first, and all the others as soon as one of these
+    # A client may send eight releases at first, and all the others as soon as one of these
     # has failed. So the releases time out in two consecutive batches ("turns"), or in three
     # if a request is very late. A client that never sent more than eight at a time would
     # need five turns for the 40 keys.
@@ -216,9 +227,81 @@ def the_fifth_arbiter_is_asked_if_four_are_silent(scene):
 
 
 @case("L2")
-def slow_answers_of_busy_arbiters_cause_no_early_hedges(scene):
+def failover_allows_a_waiter_one_long_poll_for_all_silent_arbiters(scene):
+    def fall_silent(exchange):
+        is_waiting = scene.proxy.answered("acquire", 202)
+        return scene.proxy.silence() if is_waiting and exchange.index < 3 else exchange.forward()
+
+    scene.use_arbiters(4 * ARBITERS[:1])
+    scene.proxy.on("acquire", fall_silent)
+    rival = scene.take_over(scene.key)
+    client = scene.client(ttl=60)
+    client.begin(scene.key, wait=120)
+    until("the client waits", lambda: scene.proxy.answered("acquire", 202))
+    scene.give_back(scene.key, rival)
+    assert client.token(scene.key) == scene.holder_token(scene.key)
+
+
+@case("L1 L2")
+def failover_begins_no_round_early_while_an_attempt_is_open(scene):
+    scene.proxy.rule = lambda each: UNAVAILABLE if each.index else scene.proxy.silence()
+    scene.client(ttl=60).begin(scene.key)
+    [first, *_] = until("the client asks", scene.proxy.seen)
+    # The attempts are at least 3 s apart, and the request ends after 25 s.
+    time.sleep(25)
+    assert len(scene.proxy.seen(first.kind)) <= 9
+
+
+@case("L1 L2", BOTH)
+def failover_delays_a_start_by_at_most_5_s(scene):
+    def time_start(key):
+        client = scene.client(ttl=60)
+        began_at = time.monotonic()
+        client.hold(key, wait=60)
+        return time.monotonic() - began_at
+
+    for name, fault in ("dead", lambda: DROP), ("silent", scene.proxy.silence):
+        scene.proxy.rule = lambda each, fault=fault: each.forward() if each.index else fault()
+        # A busy machine adds delays of its own, so the best of five starts counts.
+        assert any(time_start(f"{scene.key}-{name}-{number}") <= 5 for number in range(5)), name
+
+
+@case("L2")
+def failover_takes_a_release_past_two_silent_arbiters(scene):
+    scene.use_arbiters(3 * ARBITERS[:1])
+    client = scene.client(ttl=60)
+    client.hold(scene.key)
+    scene.proxy.rule = lambda each: each.forward() if each.index == 2 else scene.proxy.silence()
+    assert client.release(scene.key) == "ok"
+    assert scene.take(scene.key)
+
+
+@case("L2 S5")
+def failover_leaves_an_arbiter_that_is_too_slow_to_confirm_a_grant(scene):
     def answer_late(exchange):
-        exchange.is_busy = True
+        answer = exchange.forward()
+        time.sleep(0 if exchange.index else 2.5)  # more than a third of the TTL
+        return answer
+
+    scene.proxy.rule = answer_late
+    assert scene.client(ttl=7).hold(scene.key) == scene.holder_token(scene.key)
+
+
+@case("L1")
+def failover_obeys_retry_after_up_to_4_s(scene):
+    def refuse_first_round(exchange):
+        exchange.retry_after = 3600 if exchange.number == 1 else 0
+        return UNAVAILABLE if exchange.number <= 2 else exchange.forward()
+
+    scene.proxy.on("acquire", refuse_first_round)
+    scene.client(ttl=60).hold(scene.key, wait=120)
+    first, _, third, *_ = scene.proxy.seen("acquire")
+    assert third.received_at - first.received_at >= 4
+
+
+@case("L2")
+def slow_answers_cause_no_early_hedges(scene):
+    def answer_late(exchange):
         time.sleep(2.5)
         return exchange.forward()
 
@@ -440,6 +523,19 @@ def a_forced_key_of_an_advisory_class_fences_its_whole_session(scene):
     assert scene.take(scene.key)
 
 
+@case("S9")
+def the_end_of_the_session_of_one_key_leaves_it_no_time(scene):
+    client = scene.client(ttl=12)
+    client.hold(scene.key)
+    client.hold(scene.other_key)
+    session = scene.records(scene.key, "hold")[0]["session"]
+    secret = scene.proxy.seen("acquire")[0].members["secret"]
+    ask(ARBITERS[0], "DELETE", f"/v1/sessions/{session}?secret={secret}")
+    client.expect("fence", scene.key)
+    assert client.state(scene.key) == (False, 0)
+    assert client.holds(scene.other_key)
+
+
 @case("S10")
 def a_renewal_that_succeeds_after_the_fence_brings_nothing_back(scene):
     def answer_after_the_fence(exchange):
@@ -585,7 +681,7 @@ def a_wait_that_is_cancelled_while_its_grant_is_on_its_way_frees_the_key(scene):
     assert client.holds(scene.other_key)
 
 
-@case("L2 L5", TOGETHER)
+@case("L2 L5", BOTH)
 def cancelled_waits_delay_no_renewal_while_an_arbiter_is_silent(scene):
     keys = [f"{scene.key}-{number}" for number in range(24)]
     for key in keys:

@@ -3,11 +3,9 @@
 #include "cmd/lockrun/acquire/get_key.h"
 
 #include <inttypes.h>
-#include <poll.h>
-#include <time.h>
+#include <string.h>
 #include <unistd.h>
 
-#include "client/call.h"
 #include "client/job/cron.h"
 #include "client/local/refusals.h"
 #include "cmd/lockrun/acquire/nested.h"
@@ -21,7 +19,7 @@
 /* How long we wait for a killed holder's job to end, and the interval at which
  * we check. */
 #define DYING_WAIT hf_span_ms(500)
-enum { DYING_STEP_NS = 3000000 };
+#define DYING_STEP hf_span_ms(3)
 
 /*
  * Cron makes up for minutes that it has missed. So its run belongs to the job's
@@ -65,6 +63,19 @@ void run_choose_key(struct run *run)
     say_step(&run->say, "class %s, key %s", run->fsm.rules.name, key);
 }
 
+/* With --verbose, names the holder that makes us wait. It may be NULL. */
+static void say_holder(const struct run *run, const struct hf_hold_info *holder)
+{
+    struct hf_buf text = HF_BUF_INIT(BUSY_BYTES_MAX);
+
+    if (!holder || !run->options->is_verbose)
+        return;
+    busy_describe(holder, run->sys, &text);
+    say(&run->say, "waiting: %s %s", run->fsm.key,
+        text.data ? text.data : "is held");
+    hf_buf_clear(&text);
+}
+
 /* ---- slots --------------------------------------------------------------- */
 
 void run_list_slots(struct run *run)
@@ -75,7 +86,7 @@ void run_list_slots(struct run *run)
     bool has_failed;
 
     slots_list_request(&run->fsm.slots, &list);
-    has_failed = hf_call(run->sys, run->fsm.transport, &list, &error) ||
+    has_failed = run_call(run, &list, &error) ||
                  slots_filter_list(&run->fsm.slots, &list, &error);
     /* The call may have been long, and its failure may end the run. */
     run_take_signal(run);
@@ -98,54 +109,20 @@ void run_list_slots(struct run *run)
     hf_request_clear(&list);
 }
 
-void run_show_queue(struct run *run)
-{
-    struct hf_request show;
-    enum hf_err err;
-
-    slots_queue_request(&run->fsm.slots, &show);
-    err = hf_call(run->sys, run->fsm.transport, &show, NULL);
-    run_read_clocks(run);
-    fsm_queue_shown(&run->fsm, err ? NULL : &show);
-    hf_request_clear(&show);
-}
-
-void run_wait_for_turn(struct run *run)
-{
-    const struct hf_session *session = turns_closing(&run->fsm.turns);
-    struct pollfd ready = {.fd = hf_session_fd(session), .events = POLLIN};
-
-    hf_sys_poll(run->sys, &ready, 1, hf_session_wake_at(session));
-}
-
 void run_report_waiting_for_slot(struct run *run)
 {
     const struct hf_hold_info *blocker = &run->fsm.slots.blocker;
 
     say_step(&run->say, "waiting for a slot of %s", run->fsm.slots.key);
+    say_holder(run, blocker->key[0] ? blocker : NULL);
     run_event_busy(run, EVENT_WAITING, blocker->key[0] ? blocker : NULL);
-}
-
-void run_report_turn_lost(struct run *run)
-{
-    run_event(run, EVENT_PLACE_LOST);
-    say(&run->say,
-        "%s: lost the place in the queue (%s): queueing again at the end",
-        run->fsm.slots.key, run->fsm.error.text);
 }
 
 /* ---- waiting ------------------------------------------------------------- */
 
 void run_wait_for_store(struct run *run)
 {
-    struct hf_time at = HF_TIME_NEVER;
-
-    if (fsm_is_acquiring(&run->fsm) && run->fsm.has_begun_waiting &&
-        run->options->is_verbose) {
-        watch_tick(&run->watch, &run->store, run->fsm.key, run->sys, &run->say);
-        at = run->watch.next_at;
-    }
-    run_wait(run, at);
+    run_wait(run, HF_TIME_NEVER);
     run_take_signal(run);
 }
 
@@ -171,6 +148,7 @@ void run_report_waiting(struct run *run)
     const struct hf_hold_info *holder = fsm_first_blocker(&run->fsm);
 
     say_step(&run->say, "waiting for %s", run->fsm.key);
+    say_holder(run, holder);
     /* Report the holder that blocked us when we joined the queue. */
     if (holder ||
         hf_session_busy(run->fsm.session)->out.acquire.blockers.waiting)
@@ -205,6 +183,26 @@ void run_report_signal(struct run *run)
 /* ---- a refusal ----------------------------------------------------------- */
 
 /*
+ * Reads the record *info from the store again, in order to learn the state of
+ * its lease. *info stays unchanged if the store does not answer or no longer
+ * has the record. Each call opens a second connection to the store, so call
+ * this only after the key has been refused.
+ */
+static void refresh_holder(struct run *run, struct hf_hold_info *info)
+{
+    struct hf_request request;
+
+    run_show_key(run, &request);
+    for (size_t i = 0; i < request.out.records.info_count; i++) {
+        if (request.out.records.infos[i].kind == info->kind &&
+            memcmp(request.out.records.infos[i].who.grant, info->who.grant,
+                   sizeof(info->who.grant)) == 0)
+            *info = request.out.records.infos[i];
+    }
+    hf_request_clear(&request);
+}
+
+/*
  * Called when the key was refused. If the holder's lockrun has just been
  * killed, its guardian process (process/guardian.h) is ending the job, and the
  * key may be free in a moment. A refusal would then name a holder that is gone
@@ -214,18 +212,16 @@ void run_report_signal(struct run *run)
 void run_await_dying_holder(struct run *run)
 {
     struct hf_time limit = hf_time_add(run->fsm.now, DYING_WAIT);
-    const struct timespec step = {.tv_nsec = DYING_STEP_NS};
     struct hf_hold_info holder = *fsm_first_blocker(&run->fsm);
 
-    while (busy_is_dying(&holder) && !hf_time_reached(limit, run->fsm.now)) {
-        busy_refresh(&run->store, run->fsm.key, run->sys, &holder);
+    while (run->fsm.phase == PHASE_REFUSED && busy_is_dying(&holder) &&
+           !hf_time_reached(limit, run->fsm.now)) {
+        refresh_holder(run, &holder);
         if (holder.lease_known && holder.proof == HF_PROOF_DEAD) {
             fsm_holder_died(&run->fsm);
             return;
         }
-        /* Signals that arrive here are handled later. */
-        (void)nanosleep(&step, NULL);
-        run_read_clocks(run);
+        (void)run_wait_for(run, -1, 0, hf_time_add(run->fsm.now, DYING_STEP));
     }
 }
 
@@ -270,7 +266,7 @@ static void report_busy(struct run *run)
     (void)hf_buf_printf(&text, "%s ", name_of_lock(run));
     if (holder &&
         (!is_silent || options->on_busy || options->log.index != LOG_TO_NONE)) {
-        busy_refresh(&run->store, run->fsm.key, run->sys, holder);
+        refresh_holder(run, holder);
         busy_describe(holder, run->sys, &text);
     } else {
         (void)hf_buf_add_str(&text, "is taken");

@@ -14,7 +14,6 @@
 
 #include "base/duration.h"
 #include "base/escape.h"
-#include "client/call.h"
 #include "cmd/lockrun/holder/naming.h"
 #include "cmd/lockrun/run/run.h"
 
@@ -73,7 +72,8 @@ static struct hf_holder describe_run(const struct run *run)
 
 static void write_log(const struct run *run, bool is_refused, int status)
 {
-    bool has_failed = status && !is_refused;
+    bool has_failed =
+        status && !is_refused && !run->fsm.outcome.is_planned_stop;
     const char *event = has_failed ? "failure" : "output";
     int priority = has_failed ? LOG_ERR : LOG_NOTICE;
     struct hf_holder who = describe_run(run);
@@ -87,7 +87,8 @@ static void write_log(const struct run *run, bool is_refused, int status)
         event = "busy";
         snprintf(entry, sizeof(entry), "%s; nothing was run", run->reason);
     } else if (!has_failed) {
-        snprintf(entry, sizeof(entry), "%s has exited with 0", run->fsm.key);
+        snprintf(entry, sizeof(entry), "%s has exited with %d", run->fsm.key,
+                 status);
     } else {
         snprintf(entry, sizeof(entry), "%.600s failed: %s",
                  run->fsm.key[0] ? run->fsm.key : program, run->reason);
@@ -136,7 +137,7 @@ static void send_output(struct run *run)
 
     memcpy(request.key, run->fsm.key, sizeof(request.key));
     memcpy(request.in.output.text, run->output.tail, HF_OUTPUT_SIZE);
-    if (hf_call(run->sys, run->fsm.transport, &request, &error))
+    if (run_call(run, &request, &error))
         say(&run->say, "%s: the output is not recorded: %s", run_name(run),
             error.text);
     hf_request_clear(&request);
@@ -161,13 +162,10 @@ void report_output(struct run *run, int status)
  */
 static bool finish_output(struct run *run)
 {
-    struct pollfd ready[] = {{.fd = run->output.fd, .events = POLLRDHUP},
-                             {.fd = run->signals.fd, .events = POLLIN}};
+    bool is_done = false;
 
-    while (!ready[0].revents && !run->fsm.outcome.late_signal) {
-        (void)poll(ready, 2, -1);
-        run_take_signal(run);
-    }
+    while (!is_done && !run->fsm.outcome.late_signal)
+        is_done = run_wait_for(run, run->output.fd, POLLRDHUP, HF_TIME_NEVER);
     output_read_tail(&run->output, 0);
     close(run->output.fd);
     return run->output.tail[0];
@@ -207,7 +205,8 @@ void report_end(struct run *run, int status)
         run_is_paused(run) ||
         (run->fsm.outcome.cause &&
          strcmp(run->fsm.outcome.cause, hf_err_name(HF_ERR_BUSY)) == 0);
-    bool has_failed = status != 0 && !is_refused;
+    bool has_failed =
+        status != 0 && !is_refused && !run->fsm.outcome.is_planned_stop;
     /* If run->reason is set, the failure has already been printed. */
     bool is_silent = has_failed && !run->reason[0];
 

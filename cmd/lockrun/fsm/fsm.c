@@ -17,7 +17,6 @@ void fsm_init(struct fsm *fsm, const struct lockrun_options *options)
         .phase = PHASE_NEW,
         .resume_at = {INT64_MIN},
         .began_at = HF_TIME_NEVER,
-        .retry_until = HF_TIME_NEVER,
         .max_run_at = HF_TIME_NEVER,
     };
 }
@@ -165,11 +164,7 @@ static void step(struct fsm *fsm)
         [PHASE_OVER] = step_over,
     };
 
-    /* A turn that we no longer need holds up other jobs, so it goes first. */
-    if (!turns_closing(&fsm->turns))
-        steps[fsm->phase](fsm);
-    else if (!turns_close_step(&fsm->turns, fsm->now, fsm->wall))
-        fsm_emit(fsm, ACTION_WAIT_FOR_TURN);
+    steps[fsm->phase](fsm);
 }
 
 enum action fsm_next(struct fsm *fsm)
@@ -193,10 +188,6 @@ struct hf_time fsm_wake_at(const struct fsm *fsm)
     if (!fsm->session)
         return fsm->resume_at;
     at = hf_session_wake_at(fsm->session);
-    if (fsm_is_acquiring(fsm))
-        at = hf_time_min(at, turns_wake_at(&fsm->turns));
-    if (fsm->phase == PHASE_READING_RULES)
-        at = hf_time_min(at, fsm->retry_until);
     if (fsm->phase == PHASE_CHOOSING_SLOT)
         at = hf_time_min(at, fsm->slots.poll_at);
     if (fsm->phase == PHASE_RUNNING)
@@ -208,7 +199,8 @@ void fsm_signal(struct fsm *fsm, int number)
 {
     struct outcome *outcome = &fsm->outcome;
 
-    if (fsm_is_acquiring(fsm) || fsm->phase == PHASE_CONNECTING) {
+    if (fsm_is_acquiring(fsm) || fsm->phase == PHASE_CONNECTING ||
+        fsm->phase == PHASE_NAMING || fsm->phase == PHASE_REFUSED) {
         fsm_end_wait(fsm, number);
     } else if (fsm->phase == PHASE_STARTING) {
         outcome->ended_by = number;

@@ -33,7 +33,6 @@ struct lockrun_options {
     bool is_until_success;
     bool requires_arbiter;
     struct hf_opt_number slots;
-    bool is_one_per_host;
     struct hf_opt_span jitter;
     struct hf_opt_word nested;
 
@@ -59,7 +58,6 @@ struct lockrun_options {
     struct hf_opt_number json_fd;
     bool is_verbose;
     bool is_dry_run;
-    bool is_for_keeper;
     struct hf_opt_number explained;
     bool is_cron_shell;
 

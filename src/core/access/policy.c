@@ -225,12 +225,9 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
 {
     const char *name = op->request->class_name;
     const struct hf_class *class = hf_policy_find_class(op->core, name);
-    struct hf_error error;
 
     if (!class)
         hf_op_fail(op, HF_ERR_CONFIG, "unknown class \"%.64s\"", name);
-    else if (hf_class_check_retired(class, &error))
-        hf_op_fail_with(op, &error);
     else if (hf_class_has_quota(class) && !op->core->options.in_arbiter)
         hf_op_fail(op, HF_ERR_CONFIG,
                    "class %s has a quota, which only an arbiter enforces; use "
@@ -594,8 +591,7 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
 
 /*
  * A class with slots lets N jobs run at once: each job locks one of the keys
- * KEY/slot-1 to KEY/slot-N, and waits for a slot at KEY/next-slot (with
- * one_per_host, also at KEY/next-slot@HOST). Check that a request in such a
+ * KEY/slot-1 to KEY/slot-N. Check that a request in such a
  * class is for one of those keys. A client that locked KEY itself would run in
  * addition to the holders of all slots.
  */
@@ -604,9 +600,8 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
     const char *key = op->request->key;
     unsigned slot = hf_key_slot(key);
 
-    if (!class->slots ||
-        (op->request->in.acquire.mode == HF_EXCLUSIVE &&
-         (slot ? slot <= class->slots : hf_key_is_slot_queue(key))))
+    if (!class->slots || (op->request->in.acquire.mode == HF_EXCLUSIVE &&
+                          slot && slot <= class->slots))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "class %s has slots: use lockrun, or lock one of KEY/slot-1 to "
