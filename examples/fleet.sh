@@ -63,8 +63,8 @@ grep -q ready log || { cat log; exit 1; }
 for host in "${hosts[@]}"; do arbiter enroll "$host" "${settings[@]}" >/dev/null; done
 
 say 'All three have this crontab:'
-options='--class=batch --require-arbiter'
-line='./send-invoices >>invoices.log'
+options='--class=batch --namespace=shop/prod'
+line='./send-invoices >>invoices.log # job: invoices'
 show <<END
 SHELL=/usr/bin/lockrun
 LOCKRUN_OPTIONS=$options

@@ -8,7 +8,7 @@ dist_man_MANS = $(GENERATED_PAGES) man/holdfast.3 man/holdfast-class.5 man/lockr
 	man/holdfast-recipes.7
 EXTRA_DIST += man/generate $(GENERATED_PAGES:=.in)
 dist_man_MANS += man/holdfast-reports.7 man/lockctl-cluster.8
-dist_man_MANS += man/holdfast-limits.7
+dist_man_MANS += man/holdfast-cron.7 man/holdfast-limits.7
 
 bashcompletiondir = $(datadir)/bash-completion/completions
 zshcompletiondir = $(datadir)/zsh/site-functions

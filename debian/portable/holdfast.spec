@@ -19,6 +19,7 @@ Summary: Run jobs under a lock, on one machine or many
 License: Apache-2.0 AND LGPL-2.1-or-later AND MIT AND BSD-3-Clause AND curl AND PostgreSQL AND blessing
 Source0: holdfast-%{version}-linux-%{_target_cpu}.tar.gz
 Source1: holdfast.cron.daily
+Source2: holdfast.cron.d
 AutoReqProv: no
 Requires(pre): /usr/sbin/groupadd
 
@@ -35,6 +36,7 @@ find usr/lib usr/share/doc usr/share/man -type f ! -name install.md \
     -exec sed -i -E 's,/usr/local/(bin/lock|share/(doc/)?holdfast),/usr/\1,g' {} +
 gzip -9nr usr/share/man
 install -D %{SOURCE1} etc/cron.daily/holdfast
+install -D -m 644 %{SOURCE2} etc/cron.d/holdfast
 
 %pre
 # The members of this group may read the credentials of an enrolled host.
@@ -61,6 +63,7 @@ fi
 
 %files
 %dir /etc/holdfast
+%config(noreplace) /etc/cron.d/holdfast
 %config(noreplace) /etc/cron.daily/holdfast
 /usr/bin/*
 /usr/lib/systemd/system/*

@@ -27,7 +27,7 @@ behind() {
 }
 
 # Starts an arbiter for a force-release, which takes two people. The alice and bob of
-# docs/cron.md are played by daemon and bin, two users that every Debian has.
+# docs/operations.md are played by daemon and bin, two users that every Debian has.
 two_persons() {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     chmod 755 "$D"
@@ -42,7 +42,7 @@ two_persons() {
     bob='setpriv --reuid bin --regid bin --clear-groups'
 }
 name_persons() {
-    recipe docs/cron.md 'persons:' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/' |
+    recipe docs/operations.md 'persons:' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/' |
         mails 0 '*batch*'
 }
 
@@ -159,82 +159,11 @@ name_persons() {
 }
 mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 
-# start_chat STATUS: start a server that answers one post with STATUS, and adds its text to the
-# file "chat". Install the guide's scripts for it, and its settings as host.yaml.
-start_chat() {
-    command -v jq >/dev/null || skip 'no jq'
-    python3 -u -c 'import http.server, json, sys
-class Chat(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        print(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["text"])
-        self.send_response(int(sys.argv[1]))
-        self.send_header("Location", "/login")
-        self.end_headers()
-server = http.server.HTTPServer(("127.0.0.1", 0), Chat)
-print(server.server_port)
-server.handle_request()' "$1" >chat 3>&- &
-    pids+=($!)
-    within 30 test -s chat
-    recipe docs/cron.md 'jq -Rs' | sed "s,https://chat.example.org,http://127.0.0.1:$(<chat)," >post
-    recipe docs/cron.md 'LOCK_LINE' | sed "s,/usr/local/bin,$D," >post-failure
-    chmod +x post post-failure
-    recipe docs/cron.md 'on_failure:' | sed "s,/usr/local/bin,$D," >host.yaml
-}
-
-@test "guide: without mail, a failure and its output reach a chat and the arbiter" {
-    two_persons
-    start_chat 204
-    recipe docs/cron.md 'keep_output' | mails 0 '*keep_output*'
-    program job.sh 'echo "no \"space\" left"; exit 3'
-    mails 3 'no "space" left' <<<"HOLDFAST_CONFIG=$D/host.yaml lockrun --class=batch -c './job.sh --all'"
-    [[ $(<chat) == *"$HOSTNAME: root in $D: ./job.sh --all"?"failed: exited with 3"*'no "space" left' ]]
-    mails 1 '*  | no "space" left' <<<'lockctl jobs --check'
-}
-
-@test "guide: a freeze, a post that was redirected and a broken hook go to the journal" {
-    local line="HOLDFAST_CONFIG=$D/host.yaml lockrun --key=t/n/k -c ./job.sh"
-    start_chat 302
-    program job.sh 'exit 3'
-    program bin/logger '{ echo "$*"; cat; } >journal'
-    lockctl freeze t/ --until=1h --reason=upgrade
-    mails 87 '*frozen*' <<<"$line"
-    grep 'not run here (frozen): .*job.sh' journal
-    [ "$(wc -l <chat)" = 1 ]
-    lockctl thaw t/
-    mails 3 '*redirects*' <<<"$line"
-    grep 'failed: exited with 3' journal
-    chmod -x post-failure
-    mails 3 '*Permission denied*' <<<"$line"
-    grep 'post-failure has failed for .*job.sh' journal
-}
-
 @test "guide: with pipefail, a dump that fails is a failed job" {
     program bin/pg_dump 'echo refused >&2; exit 2'
     recipe docs/cron.md 'pipefail' | mails 78 '*needs an arbiter*'
     through_arbiter
     recipe docs/cron.md 'pipefail' | mails 2 refused
-}
-
-posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or lost*'; }
-
-@test "guide: a lost run is posted although its job has succeeded since" {
-    two_persons
-    program bin/post cat
-    holds a t/n/k --ttl=5s
-    kill -9 "$started"
-    lockrun --key=t/n/k -w 60 -- true
-    lockctl jobs --check
-    within 30 posts_lost_run
-}
-
-@test "guide: the hourly checks are silent until the arbiter is gone" {
-    two_persons
-    lockrun --key=t/n/k -- true
-    program bin/post cat
-    recipe docs/cron.md 'lockctl doctor' | is_silent
-    kill "$arbiter_pid"
-    within 30 gone "$arbiter_pid"
-    recipe docs/cron.md 'lockctl doctor' | tail -n 1 | mails 0 '*failure*'
 }
 
 @test "guide: two people can force a lock of each built-in class, and a refusal says how to set that up" {
@@ -249,7 +178,7 @@ posts_lost_run() { recipe docs/cron.md 'died or lost' | mails 0 '*t/n/k*died or 
     for class in default batch; do
         holds $class t/n/$class --class=$class --ttl=5s
         token=$(token_of t/n/$class)
-        recipe docs/cron.md 'force-release' | sed "s,KEY,t/n/$class,; s/TOKEN/$token/" |
+        recipe docs/operations.md 'force-release' | sed "s,KEY,t/n/$class,; s/TOKEN/$token/" |
             CRON_AS=$alice in_cron >asked
         $bob $(tail -n 1 asked) --key=t/n/$class --digits="${token: -6}"
         ended "$started"

@@ -116,7 +116,7 @@ END
 }
 
 @test "two people who were set up by the guide force the lock of a cron line" {
-    recipe docs/cron.md 'persons:' | at_arbiter
+    recipe docs/operations.md 'persons:' | at_arbiter
     within 150 on locks 'lockctl ls | grep stuck.sh'
     force_by_guide locks local/batch/root/stuck.sh
 }
@@ -179,34 +179,6 @@ END
     [ "$(on web2 'lockctl jobs' | grep -o 'crontabs/app:[0-9]*' | sort -u | wc -l)" = 30 ]
     run on web2 'lockctl doctor'
     [[ $output == *' crontab '* && $output != *'runs twice'* ]]
-}
-
-# The chat is not reachable at first. Later a script takes the place of curl.
-@test "without mail, the lines missed in an outage and the posts that failed come as one list" {
-    local digest
-    recipe docs/cron.md 'jq -Rs' | on web1 'install /dev/stdin /usr/local/bin/post'
-    recipe docs/cron.md 'LOCK_LINE' | on web1 'install /dev/stdin /usr/local/bin/post-failure'
-    recipe docs/cron.md 'journalctl' | on web1 'install /dev/stdin /usr/local/bin/post-backlog'
-    digest=$(recipe docs/cron.md 'post-backlog' | script_of_crontab)
-    exits 0 '' web1 "$digest"
-    [ -z "$output" ]
-    on web1 'run="lockrun --on-failure=/usr/local/bin/post-failure"
-        for line in "./daily --gc" ./poll ./poll; do $run --store=https://locks:1 -c "$line" || :; done
-        $run -c "exit 9" || :
-        mkdir chat; printf "#!/bin/sh\njq -r .text\n" | install /dev/stdin chat/curl'
-    within 60 on web1 'journalctl -t unposted | grep "exited with 9"'
-    exits 0 'failed: exited with 9' web1 "PATH=~/chat:\$PATH; $digest"
-    [ "${lines[0]}" = 'web1: not run here (unavailable): root in /root: ./daily --gc' ]
-    [ "$(grep -c poll <<<"$output")" = 1 ]
-    # Each entry is posted once, and good settings are not mentioned.
-    exits 0 '' web1 "PATH=~/chat:\$PATH; $digest"
-    [ -z "$output" ]
-    on web1 'logger -t unposted later'
-    within 60 exits 0 'web1: later' web1 "PATH=~/chat:\$PATH; $digest"
-
-    digest="export HOLDFAST_CONFIG=/run/wrong.yaml PATH=~/chat:\$PATH; set +o pipefail; $digest"
-    exits 0 'there is no setting "on_falure"' web1 "echo 'on_falure: x' >/run/wrong.yaml; $digest"
-    exits 0 'chmod 644' web1 "install -m 600 /etc/holdfast/holdfast.yaml /run/wrong.yaml; $digest"
 }
 
 @test "a revoked host is refused" {

@@ -198,12 +198,12 @@ runs_of() { for name in "${!ip[@]}"; do on "$name" "cat $1.ran 2>/dev/null || :"
 is_cron_idle() { for name in "${!ip[@]}"; do on "$name" '[ "$(pgrep -cx cron)" = 1 ]' || return; done; }
 
 # force_by_guide MACHINE KEY: alice asks for a force-release of KEY, and bob approves it, as
-# docs/cron.md says.
+# docs/operations.md says.
 force_by_guide() {
     local as='setpriv --clear-groups --reuid' token approve
     token=$(on "$1" "lockctl show $2" | awk '$1 == "token" { print $2; exit }')
-    approve=$(recipe docs/cron.md 'force-release' | sed "s,KEY,$2,; s/TOKEN/$token/" |
+    approve=$(recipe docs/operations.md 'force-release' | sed "s,KEY,$2,; s/TOKEN/$token/" |
         on "$1" "$as alice --regid alice sh -e" | tail -n 1)
-    on "$1" "export $(recipe docs/cron.md 'force-release' | grep -o 'HOLDFAST_STORE=[^ ]*')
+    on "$1" "export $(recipe docs/operations.md 'force-release' | grep -o 'HOLDFAST_STORE=[^ ]*')
         $as bob --regid bob $approve --key=$2 --digits=${token: -6}"
 }

@@ -112,7 +112,7 @@ has_cron_run() { runs_of job | grep .; }
 }
 
 @test "two people force a lock" {
-    recipe docs/cron.md 'persons:' | on s1 'sh -e'
+    recipe docs/operations.md 'persons:' | on s1 'sh -e'
     on s1 'systemd-run -d lockrun --key=jobs/stuck --ttl=30s -- \
         sh -c "printenv LOCK_TOKEN >stuck; exec sleep 1000"'
     within 60 on s1 'test -s stuck'

@@ -73,7 +73,7 @@ has_policy() {
     on s1 'cd /etc/holdfast; ssh web1 cat tls.pem >sso.pem; mkdir -p classes.d
         echo "allow: [cert:web1]" >classes.d/special.yaml
         echo "oidc: {issuer: \"https://web1:8443\", client: holdfast, ca: $PWD/sso.pem}" >>arbiter.yaml'
-    recipe docs/cron.md 'persons:' | on s1 'sh -e'
+    recipe docs/operations.md 'persons:' | on s1 'sh -e'
     on s1 'arbiter enroll thief; ssh web1 "cat >thief.pem" <thief.pem'
 }
 
