@@ -65,6 +65,7 @@ include tests/sim/store/local.mk
 include tests/sim/local.mk
 include tests/sim/fleet/local.mk
 include tests/story/local.mk
+include tests/schedule/local.mk
 include tests/fuzz/local.mk
 include tests/etcd/local.mk
 include tests/audit/local.mk

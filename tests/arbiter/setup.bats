@@ -101,7 +101,8 @@ for fd in map(int, os.listdir("/proc/self/fd")):
     https_start
     arbiter enroll web1 "${own[@]}" --address="localhost:$port"
     export HOLDFAST_CONFIG=$D/web1.yaml
-    within 30 ends 0 'ok       certificate  this host: it expires in 182' lockctl doctor
+    within 30 ends 0 'ok       certificate  this host: it expires in 182' \
+        "$HF_SRC/tests/lib/all-checks" lockctl doctor --json
     [[ $output == *'0 s ahead of this host'* ]]
     openssl x509 -in web1.pem -x509toreq -copy_extensions copy -key web1.pem |
         openssl x509 -req -copy_extensions copy -CA state/tls/authority.pem -days 10 >short.pem

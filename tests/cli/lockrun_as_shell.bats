@@ -22,18 +22,34 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
 
 @test "the job and the hooks see the real shell, and not the options" {
     local show='echo $SHELL ${BASH_VERSION:+bash} $LOCKRUN_OPTIONS $LOCKRUN_SHELL'
-    [ "$(line --class=batch "$show \$LOCK_CLASS")" = '/bin/sh batch' ]
-    [ "$(LOCKRUN_SHELL=/bin/bash line --class=batch "$show")" = '/bin/bash bash' ]
+    [ "$(line --class=default "$show \$LOCK_CLASS")" = '/bin/sh default' ]
+    [ "$(LOCKRUN_SHELL=/bin/bash line --class=default "$show")" = '/bin/bash bash' ]
     exits 1 '' line "--on-failure='$show >hook'" false
     [ "$(cat hook)" = /bin/sh ]
-    [ "$(echo input | line --class=batch 'lockrun --key=inner -c cat')" = input ]
+    [ "$(echo input | line --class=default 'lockrun --key=inner -c cat')" = input ]
 }
 
-@test "a line is the same job as lockrun -c, and a comment makes it another" {
+@test "a named line is one job whatever its text, and a comment makes any other line another" {
     line --once-per=day 'echo >>log'
-    exits 75 '' lockrun --once-per=day -c 'echo >>log'
     line --once-per=day 'echo >>log # again'
-    [ "$(wc -l <log)" = 2 ]
+    line '--once-per=day --namespace=shop' 'echo >>log # job: a'
+    for text in 'true #job:a' "echo '# job: b' \\# job: c # why # job: a " 'cat <<<x # job: a' 'true;# job: a'; do
+        exits 75 '' line '--once-per=day --namespace=shop' "$text"
+        exits 75 '' lockrun --once-per=day --namespace=shop -c "$text"
+    done
+    lockrun --once-per=day -c 'echo >>log # job: a'
+    [ "$(wc -l <log)" = 4 ]
+}
+
+@test "a malformed name or namespace, or a name beside --key, runs nothing" {
+    for name in '' 'two words' a/b .. -x slot-1 'a # job: b' $'a\r' "$(printf %065d 0)"; do
+        exits 64 '# job:' line --class=default "touch ran # job: $name"
+    done
+    for options in --key=k '--key=k --namespace=n' --namespace=a//b --namespace=/a; do
+        exits 64 namespace line "$options" 'touch ran # job: a'
+    done
+    exits 64 'for crontab lines' lockrun --namespace=n touch ran
+    [ ! -e ran ]
 }
 
 @test "missing or wrong variables run nothing, and are named" {
@@ -42,16 +58,16 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
     for options in --clas=batch,x\ -Z "--note='a" '--class=batch --' --key batch --no-fork; do
         exits 64 LOCKRUN_OPTIONS line "$options" 'touch ran'
     done
-    LOCKRUN_SHELL=/usr/bin/lockrun exits 78 LOCKRUN_SHELL line --class=batch 'touch ran'
+    LOCKRUN_SHELL=/usr/bin/lockrun exits 78 LOCKRUN_SHELL line --class=default 'touch ran'
     [ ! -e ran ]
 }
 
 @test "views name a line by its programs, and never by its secrets" {
-    line --class=batch 'cd / && A=secret B="x; secret" /bin/echo secret '\''| secret'\'' \
+    line --class=default 'cd / && A=secret B="x; secret" /bin/echo secret '\''| secret'\'' \
         $(echo x; echo secret) \; secret 2>&1 | >/dev/null gzip # ; secret'
-    LOCKRUN_SHELL=/bin/bash line --class=batch \
+    LOCKRUN_SHELL=/bin/bash line --class=default \
         '[[ a == b || secret == c ]]; case x in a | secret) ;; esac; true'
-    for view in jobs 'jobs --json' 'history --json'; do
+    for view in history 'jobs --json' 'history --json'; do
         within 30 exits 0 'echo, gzip' lockctl $view
         [[ $output != *secret* ]]
     done
@@ -59,15 +75,15 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
 
 @test "views name what a wrapper or an interpreter runs, but not the value of an option" {
     echo : >report.sh
-    line --class=batch 'env A=secret nice -n 19 timeout 1h sh ./report.sh secret'
-    line --class=batch 'env -u secret true secret; nice -5 true secret; sh -c : secret'
+    line --class=default 'env A=secret nice -n 19 timeout 1h sh ./report.sh secret'
+    line --class=default 'env -u secret true secret; nice -5 true secret; sh -c : secret'
     within 30 exits 0 'env, nice, timeout, sh, report.sh' lockctl jobs --json
     [[ $output == *'env, nice, sh"'* && $output != *secret* ]]
 }
 
 @test "the syntax of bash, and odd names of programs, make no argument look like a program" {
     while read -r text; do
-        line --class=batch "$text" || :
+        line --class=default "$text" || :
     done <<'END'
 true <(cat x) secret
 true >(cat) secret
@@ -102,9 +118,11 @@ END
 # Runs lockctl doctor on a machine whose only crontab is standard input.
 doctor_on_crontab() {
     mkdir -p etc/cron.d
+    cp /etc/passwd etc/
     sed "s|/usr/bin/lockrun|$(command -v lockrun)|" >etc/cron.d/app
     unshare --map-root-user --mount sh -c \
-        'mount --bind etc /etc && mount -t tmpfs none /var/spool && lockctl doctor' | grep ' crontab '
+        'mount --bind etc /etc && mount -t tmpfs none /var && env -u HOLDFAST_STORE lockctl doctor' |
+        grep ' crontab '
 }
 
 @test "L10: doctor names the plain mistakes of a crontab, and nothing else" {
@@ -120,7 +138,7 @@ doctor_on_crontab() {
 0 3 * * * root grep lockrun log | mail root
 SHELL = "/usr/bin/lockrun"
 0 3 * * * root early
-LOCKRUN_OPTIONS=--class=batch
+LOCKRUN_OPTIONS=--class=default
 @reboot   root start
 0 3 * * * root lockrun --class=batch -- job
 0 3 * * * root lockrun --key=db -w 1h -- dump | gzip >db.gz
@@ -139,9 +157,11 @@ LOCKRUN_OPTIONS=--max-run=2h
 LOCKRUN_OPTIONS=--class=default
 SHELL=/nowhere/lockrun
 0 3 * * * root no-lockrun
+SHELL=/usr/bin/lockrun
+0 3 * * * root job || echo failed
 END
     cat found
-    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '1 2 3 4 10 12 13 16 20 22 26 29' ]
+    [ "$(grep -oP '^warning.*?app:\K\d+' found | sort -nu | xargs)" = '1 2 3 4 7 10 12 13 16 20 22 26 29 31' ]
     grep 'app:16: its command equals that of /etc/cron.d/app:15' found
     [[ $(cat found) != *secret* ]]
 }
@@ -150,22 +170,22 @@ END
     unshare --map-root-user --mount true 2>/dev/null || skip 'no namespaces here'
     doctor_on_crontab >found <<END
 SHELL=/usr/bin/lockrun
-LOCKRUN_OPTIONS=--class=batch --on-failure='touch $D/ran' --max-runn=2h
+LOCKRUN_OPTIONS=--class=default --on-failure='touch $D/ran' --max-runn=2h
 0 3 * * * root one
 0 3 * * * root two
-LOCKRUN_OPTIONS=--class=batch --once-per=fortnight
+LOCKRUN_OPTIONS=--class=default --once-per=fortnight
 0 3 * * * root three
-LOCKRUN_OPTIONS=--class=batch --no-fork
+LOCKRUN_OPTIONS=--class=default --no-fork
 0 3 * * * root four
-LOCKRUN_OPTIONS=--class=batch --store=$D/ran -c 'touch $D/ran'
+LOCKRUN_OPTIONS=--class=default --store=$D/ran -c 'touch $D/ran'
 0 3 * * * root five
-LOCKRUN_OPTIONS=--class=batch # for the fleet
+LOCKRUN_OPTIONS=--class=default # for the fleet
 0 3 * * * root six
-LOCKRUN_OPTIONS=--class=batch --
+LOCKRUN_OPTIONS=--class=default --
 0 3 * * * root seven
 END
     cat found
-    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '3 6 8 12 14' ]
+    [ "$(grep -oP '^warning.*?app:\K\d+(?=: LOCKRUN_OPTIONS)' found | xargs)" = '3 6 8 12 14' ]
     grep 'app:3: .*did you mean --max-run' found
     [ ! -e ran ]
 }

@@ -215,7 +215,7 @@ END
     command -v strace >/dev/null || skip 'needs strace'
     mkdir tmp
     export TMPDIR=$D/tmp
-    runs lockctl doctor
+    runs "$HF_SRC/tests/lib/all-checks" lockctl doctor --json
     grep '^ok  *job ' <<<"$output"
     for call in pidfd_open prctl; do
         runs strace -f -qq -o trace -e trace=$call -e inject=$call:error=ENOSYS lockctl doctor

@@ -67,13 +67,14 @@ name_persons() {
 }
 
 @test "README: the crontab of a fleet has the same lines as before, and runs them" {
-    diff <(recipe README.md 'pg_dump') <(recipe README.md 'LOCKRUN_OPTIONS' | tail -n +3)
+    diff <(recipe README.md 'pg_dump') <(recipe README.md 'LOCKRUN_OPTIONS' | tail -n +3 | sed 's/ # job.*//')
     program srv/shop/send-invoices
     program bin/pg_dump
-    mkdir srv/backup
+    program upload
+    sed -i "1a cat" upload
     through_arbiter
     recipe README.md 'LOCKRUN_OPTIONS' | is_silent
-    have_run send-invoices pg_dump
+    have_run send-invoices pg_dump upload
 }
 
 # ---- the guide ----------------------------------------------------------------
@@ -92,30 +93,19 @@ name_persons() {
     have_run job.sh
 }
 
-@test "guide: the dry run names the holder of a whole line" {
-    program job.sh 'exec sleep 300'
-    behind first 'env SHELL=lockrun LOCKRUN_OPTIONS=--class=batch lockrun -c ./job.sh'
-    appears ran
-    recipe docs/cron.md '--dry-run' | mails 0 "*job.sh*the key is held by*"
-    kill "$started"
-    within 20 gone "$started"
+@test "guide: a line for each host needs no arbiter" {
+    program clean-cache 'echo "$LOCK_KEY"'
+    recipe docs/cron.md 'clean-cache' | mails 0 local/default/cron/clean-cache
 }
 
-@test "guide: a line with a pipe is locked as a whole, for each host" {
-    program bin/pg_dump 'echo "$LOCK_CLASS"'
-    recipe docs/cron.md 'pg_dump' | is_silent
-    [ "$(zcat shop.sql.gz)" = default ]
-}
-
-@test "guide: the line of a fleet needs an arbiter, and can be repeated by hand" {
+@test "guide: the line of a fleet needs an arbiter, and has the key that the guide names" {
     program start-cache
     program srv/shop/send-invoices 'echo "$LOCK_KEY"'
     recipe docs/cron.md '@reboot' | mails 78 '*needs an arbiter*'
     through_arbiter
     recipe docs/cron.md '@reboot' | is_silent
-    recipe docs/cron.md '--once-per=off' | is_silent
-    have_run start-cache start-cache send-invoices send-invoices
-    [ "$(uniq srv/shop/invoices.log | wc -l)" = 1 ]
+    have_run start-cache start-cache send-invoices
+    [ "$(<srv/shop/invoices.log)" = shop/prod/invoices ]
 }
 
 @test "L13: guide: the hourly line, the timer and the line for anacron run once" {
@@ -124,9 +114,9 @@ name_persons() {
     program job.sh
     for name in report reindex; do program bin/$name; done
     for expected in 0 75; do
-        recipe docs/cron.md '--until-success' | mails $expected ''
-        recipe docs/cron.md 'ExecStart=' | cut -d= -f2- | is_silent
-        recipe docs/cron.md '7 10 reindex' | cut -d' ' -f4- | is_silent
+        recipe docs/cron.md '--until-success' | sed s/=30s/=30ms/ | mails $expected ''
+        recipe holdfast-recipes.7 'ExecStart=' | cut -d= -f2- | is_silent
+        recipe holdfast-recipes.7 '7 10 reindex' | cut -d' ' -f4- | is_silent
     done
     have_run job.sh report reindex
 }
@@ -150,7 +140,8 @@ name_persons() {
 
 @test "guide: no mail for a job that succeeds; one that fails in silence is reported twice" {
     through_arbiter
-    recipe docs/cron.md '--output-on-failure' >crontab
+    echo 'lockrun --class=batch --output-on-failure -- ./job.sh' >crontab
+    recipe docs/cron.md 'jobs --check' >>crontab
     program job.sh 'echo chatter'
     is_silent <crontab
     program job.sh 'exit 3'
@@ -161,6 +152,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 
 @test "guide: with pipefail, a dump that fails is a failed job" {
     program bin/pg_dump 'echo refused >&2; exit 2'
+    program upload
     recipe docs/cron.md 'pipefail' | mails 78 '*needs an arbiter*'
     through_arbiter
     recipe docs/cron.md 'pipefail' | mails 2 refused

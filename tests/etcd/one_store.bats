@@ -130,7 +130,7 @@ doctor_says() {
         sed 's/^/  /' "${field#*:}.pem"
     done >>host.yaml
     chmod 600 host.yaml
-    run env -u HOLDFAST_STORE HOLDFAST_CONFIG="$D/host.yaml" lockctl doctor
+    run env -u HOLDFAST_STORE HOLDFAST_CONFIG="$D/host.yaml" "$HF_SRC/tests/lib/all-checks" lockctl doctor --json
     grep -- "$1" <<<"$output"
 }
 

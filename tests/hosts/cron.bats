@@ -55,17 +55,16 @@ END
 }
 
 # The arbiter's machine gets the crontab without the two variables, for comparison.
-@test "a user gets an everyday crontab, below the two variables of the guide" {
+@test "a user gets an everyday crontab, converted as the guide says" {
     local name minute
-    recipe docs/cron.md '@reboot' | grep -E '^(SHELL|LOCKRUN_OPTIONS)=' >"$D/variables"
     for name in locks $hosts; do on $name 'useradd -m -G holdfast app; runuser -u app mkdir ~app/out'; done
     minute=$(date -d '+80 seconds' +%M)
     sed "s/^[*]/$minute/" "$BATS_TEST_DIRNAME/everyday.crontab" >"$D/crontab"
     on locks 'crontab -u app -' <"$D/crontab"
     for name in $hosts; do
-        sed "/^# LOCKRUN/r $D/variables" "$D/crontab" | on $name 'crontab -u app -'
+        on $name 'lockctl cron convert shop/prod | crontab -u app -; lockctl cron sync' <"$D/crontab"
     done
-    run on web1 'runuser -u app lockctl doctor'
+    run on web1 'runuser -u app all-checks lockctl doctor --json'
     [ "$(grep ' crontab ' <<<"$output" | xargs)" = 'ok crontab this host: checked 30 lines with lockrun' ]
 }
 
@@ -175,10 +174,9 @@ END
     done
 }
 
-@test "lockctl jobs finds each everyday line in the crontab, and doctor finds none split" {
-    [ "$(on web2 'lockctl jobs' | grep -o 'crontabs/app:[0-9]*' | sort -u | wc -l)" = 30 ]
-    run on web2 'lockctl doctor'
-    [[ $output == *' crontab '* && $output != *'runs twice'* ]]
+@test "lockctl jobs finds each everyday line in the crontab, under the key that the sync has listed" {
+    [ "$(on web2 'lockctl jobs' | grep -o 'crontab of app:[0-9]*' | sort -u | wc -l)" = 30 ]
+    [ "$(on web2 'lockctl jobs shop/prod/' | grep -cE '^\S+ +(ok|failed) .* \* \* \* \*')" = 30 ]
 }
 
 @test "a revoked host is refused" {

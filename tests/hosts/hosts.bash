@@ -6,8 +6,8 @@
 # The tests of a file that loads this one are consecutive steps of one scenario. The file
 # lists its machines and their addresses in the associative array `ip`. Different files run
 # in parallel.
-load ../lib/recipe
-load ../package/packages
+load "$HF_SRC/tests/lib/recipe"
+load "$HF_SRC/tests/package/packages"
 
 # within SECONDS COMMAND...: repeat COMMAND until it succeeds.
 within() {
@@ -117,6 +117,7 @@ setup_file() {
     cp -a "${HF_ROOT:-$run_tmp/root}" "$root"
     mkdir -p "$root/root/packages" "$root/root/.ssh"
     cp "$packages"/holdfast{,-arbiter,-etcd}_*.deb "$root/root/packages/"
+    cp "$HF_SRC/tests/lib/all-checks" "$root/usr/bin/"
     rm -f "$root/etc/machine-id" "$root/usr/sbin/policy-rc.d"
     touch "$root/etc/machine-id"
     for name in "${!ip[@]}"; do echo "${ip[$name]} $name"; done >"$root/etc/hosts"
@@ -168,7 +169,7 @@ becomes_healthy() {
     done
     within 180 is_healthy || { cat "$D/doctor"; false; }
 }
-is_healthy() { on web1 'lockctl doctor' >"$D/doctor"; }
+is_healthy() { on web1 'all-checks lockctl doctor --json' >"$D/doctor"; }
 
 # Starts a job on web1 that writes its token to the file "token", and runs until "end" exists.
 start_long_job() {

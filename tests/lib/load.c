@@ -11,24 +11,35 @@ static const struct hf_class *const class_list[] = {&hf_class_batch};
 static const struct hf_core_classes classes = {.list = class_list, .count = 1};
 static const struct hf_wall wall = {INT64_C(1000000000)};
 
-void load_open(struct load *load)
+static void open_core(struct load *load, bool in_arbiter)
 {
     static const struct hf_sim_options world = {
         .seed = 1,
         .traits = {.cheap_conflict = true, .local = true, .keeps_epoch = true},
     };
-    static const struct hf_core_options options = {
+    const struct hf_core_options options = {
+        .in_arbiter = in_arbiter,
         .traits = {.cheap_conflict = true, .local = true, .keeps_epoch = true},
         .answer_limit = {INT64_C(5000000000)},
         .ops_max = SIZE_MAX,
     };
 
-    *load = (struct load){.now = {1}, .wake_at = HF_TIME_NEVER};
+    *load = (struct load){.now = {1}, .wall = wall, .wake_at = HF_TIME_NEVER};
     load->world = hf_sim_world_new(&world);
     hf_sim_world_advance(load->world, load->now);
     load->store = hf_sim_open(load->world);
     load->core = hf_core_new(&options, &classes);
     hf_assert(load->store && load->core);
+}
+
+void load_open(struct load *load)
+{
+    open_core(load, false);
+}
+
+void load_open_arbiter(struct load *load)
+{
+    open_core(load, true);
 }
 
 size_t load_weigh(struct load *load)
@@ -67,7 +78,7 @@ static void step(struct load *load, struct hf_input *event)
     size_t i;
 
     event->now = load->now;
-    event->wall = wall;
+    event->wall = load->wall;
     hf_assert(!hf_core_step(load->core, event, &output));
     load->counts.ns += clock_ns() - start;
     load->counts.steps++;
@@ -110,7 +121,7 @@ void load_pass(struct load *load, struct hf_span span)
     }
 }
 
-static void ask(struct load *load, struct hf_request *request)
+void load_ask(struct load *load, struct hf_request *request)
 {
     struct hf_input event = {.kind = HF_INPUT_REQUEST, .request = request};
 
@@ -128,7 +139,7 @@ void load_acquire(struct load *load, struct load_client *client,
         (struct hf_request){.kind = HF_REQUEST_SESSION_OPEN,
                             .class_name = "batch",
                             .in.open.ttl_ms = hf_class_batch.ttl_max_ms};
-    ask(load, &client->open);
+    load_ask(load, &client->open);
     hf_assert(client->open.answer == HF_ANSWER_DONE);
     *acquire =
         (struct hf_request){.kind = HF_REQUEST_ACQUIRE,
@@ -142,7 +153,7 @@ void load_acquire(struct load *load, struct load_client *client,
     snprintf(acquire->key, sizeof(acquire->key), "%s", key);
     load->grants++;
     memcpy(acquire->in.acquire.grant, &load->grants, sizeof(load->grants));
-    ask(load, acquire);
+    load_ask(load, acquire);
 }
 
 bool load_has_key(const struct load_client *client)
@@ -162,7 +173,7 @@ void load_release(struct load *load, struct load_client *client)
     memcpy(client->hold.grant, client->acquire.out.acquire.grant,
            sizeof(client->hold.grant));
     hf_request_set_hold(&release, &client->hold);
-    ask(load, &release);
+    load_ask(load, &release);
     hf_assert(release.answer == HF_ANSWER_DONE);
     hf_request_clear(&release);
 }

@@ -29,6 +29,7 @@ struct load {
     struct hf_store *store;
     struct hf_core *core;
     struct hf_time now;
+    struct hf_wall wall; /* It stands still, unless the test moves it. */
     struct hf_time wake_at;
     uint32_t grants;
     uint64_t answers;
@@ -40,6 +41,11 @@ struct load {
  * load_close.
  */
 void load_open(struct load *load);
+/* Like load_open, but with the core of an arbiter. */
+void load_open_arbiter(struct load *load);
+/* Submit a request, and let the core do all that it can without time passing.
+ */
+void load_ask(struct load *load, struct hf_request *request);
 /*
  * Free the simulated world. Also close the store and free the core, unless
  * load_weigh has already done so.

@@ -6,7 +6,7 @@
 # in $D/doctor.
 doctor_says() {
     local until=$((SECONDS + 90))
-    while lockctl doctor --store="unix:$socket" >"$D/doctor" || :; do
+    while "$HF_SRC/tests/lib/all-checks" lockctl doctor --json --store="unix:$socket" >"$D/doctor" || :; do
         ! grep -E "^$1 +$2 .*${3-}" "$D/doctor" || return 0
         ((SECONDS < until)) || { cat "$D/doctor"; return 1; }
         sleep 0.5

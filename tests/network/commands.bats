@@ -71,8 +71,9 @@ END
 # Prints the commands that are not tested here. Most of them talk to no arbiter, or only to
 # its Unix socket as root. `lockctl doctor` is meant to report a dead address, and
 # arbiter/setup.bats tests it. arbiter/join_tokens.bats tests `lockctl host enroll`.
+# `cron sync` and `run` need crontabs, and are in arbiter/job_*.bats.
 others() {
-    printf 'lockctl %s\n' logout doctor 'class lint' 'host enroll' \
+    printf 'lockctl %s\n' logout doctor 'class lint' 'cron '{convert,sync} run 'host enroll' \
         'cluster '{snapshot,backup,unpack,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{init,check,write,run} \
         's3 '{put,get,guard,status,check}

@@ -39,7 +39,7 @@ freezes() { on web1 lockctl freeze ops/ --until=1h --reason=test; }
 }
 
 @test "a provider that is away is named, by the command, by doctor and by a metric" {
-    exits 0 oidc on web1 lockctl doctor
+    exits 0 oidc on web1 lockctl doctor --json
     touch hang
     freezes
     issuer_stop

@@ -141,7 +141,7 @@ END
         within 60 on $name 'lockrun --key=jobs/server -- true'
     done
     on s4 'arbiter enroll web9; grep n1:7420 web9.yaml && ! grep "s[123]:" web9.yaml'
-    has_no_failure() { on web1 'lockctl doctor || [ $? = 1 ]' >"$D/doctor"; }
+    has_no_failure() { on web1 'all-checks lockctl doctor --json || [ $? = 1 ]' >"$D/doctor"; }
     within 60 has_no_failure || { cat "$D/doctor"; false; }
     cat "$D/doctor"
     [ "$(grep -c '^ok  *arbiter ' "$D/doctor")" = 3 ]

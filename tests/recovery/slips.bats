@@ -53,7 +53,7 @@ is_forgotten() { on "$1" "! grep -w $2 /var/lib/holdfast-arbiter/servers"; }
 @test "the arbiter of a removed server ignores what becomes of its etcd" {
     restart_etcd s3 ETCD_FORCE_NEW_CLUSTER=true
     on s3 'systemctl restart holdfast-arbiter'
-    within 60 on s3 '(lockctl doctor || :) | grep "^ok.*3 of 3"'
+    within 60 on s3 '(all-checks lockctl doctor --json || :) | grep "^ok.*3 of 3"'
     on web1 'lockrun --key=jobs/after -- true'
     job_lives
 }
@@ -90,7 +90,7 @@ is_forgotten() { on "$1" "! grep -w $2 /var/lib/holdfast-arbiter/servers"; }
         within 60 exits 75 'held by' web1 "lockrun --store=https://$name:7420 --key=jobs/kept -- true"
     done
     for name in s2 s4; do on s1 "arbiter add $name | ssh $name arbiter join /dev/stdin"; done
-    within 60 on s2 '(lockctl doctor || :) | grep "^ok.*3 of 3"'
+    within 60 on s2 '(all-checks lockctl doctor --json || :) | grep "^ok.*3 of 3"'
     on s1 'systemctl is-active kept'
     exits 75 'held by' web1 'lockrun --key=jobs/kept -- true'
 }

@@ -14,6 +14,7 @@ unit_programs = \
 	tests/unit/test_client_fail \
 	tests/unit/test_core_epoch \
 	tests/unit/test_core_load \
+	tests/unit/test_cron_review \
 	tests/unit/test_deadline \
 	tests/unit/test_duration \
 	tests/unit/test_err \
@@ -150,7 +151,7 @@ tests_unit_test_lockrun_events_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) \
 	$(JANSSON_LIBS)
 tests_unit_test_lockrun_events_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_lockrun_options_SOURCES = tests/unit/test_lockrun_options.c \
-	cmd/lockrun/messages/mailed.c cmd/lockrun/options/options.c
+	cmd/lockrun/messages/mailed.c cmd/lockrun/options/options.c cmd/lockrun/options/job_name.c
 tests_unit_test_lockrun_options_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_tree_SOURCES = tests/unit/test_lockrun_tree.c \
 	src/process/cgroup.c src/process/pids.c src/process/tree.c
@@ -164,7 +165,7 @@ tests_unit_test_lockrun_words_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_words_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_net_http_LDADD = $(HF_UNIT_LIBS) $(HF_HTTP_LIBS)
 tests_unit_test_net_http_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
-EXTRA_DIST += tests/lib/certificates tests/lib/period.bash tests/lib/port.bash \
+EXTRA_DIST += tests/lib/certificates tests/lib/all-checks tests/lib/period.bash tests/lib/port.bash \
 	tests/lib/recipe.bash tests/lib/wait.bash tests/lib/with-clock
 
 # The server and TLS, with clients in the same process.
@@ -221,6 +222,8 @@ tests_unit_test_core_epoch_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a $(HF_AP
 tests_unit_test_core_load_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a $(HF_API_LIBS) \
 	$(HF_SIM_LIBS) $(JANSSON_LIBS)
 tests_unit_test_core_load_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
+tests_unit_test_cron_review_SOURCES = tests/unit/test_cron_review.c tests/lib/load.c
+tests_unit_test_cron_review_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_key_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_map_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_wait_queues_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)

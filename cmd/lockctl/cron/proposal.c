@@ -184,7 +184,7 @@ static void add_words(struct proposal *line, const char *command, int depth)
         bool is_inner_line =
             has_shell && hf_word_index("-c -lc", " ", before.text) >= 0;
 
-        if (scan.kind == SHELL_PROGRAM) {
+        if (scan.kind == SHELL_PROGRAM && !strchr(word.text, '=')) {
             prints = shell_scan_is(&scan, "echo printf");
             has_shell = false;
             rank = MAIN;

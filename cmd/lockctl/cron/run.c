@@ -47,7 +47,7 @@ static enum hf_err explain_no_line(const struct host_jobs *all,
             hf_spelling_offer(&spelling, basename(user->jobs[i].key));
         }
     }
-    if (own && own->problem[0])
+    if (!spelling.best && own && own->problem[0])
         return hf_error_set(error, HF_ERR_USAGE,
                             "you have no working crontab line for %s on this "
                             "host (%s); see lockctl doctor",

@@ -280,8 +280,12 @@ static enum hf_err add_known_call(struct search *search, struct hf_error *error)
     enum hf_err err;
 
     if (!uses_our_store(search)) {
-        report_unwatched(
-            search, "it has another store or other settings than this host");
+        /* If we were given a store, lines that do not use it are no surprise.
+         */
+        if (!search->jobs->store)
+            report_unwatched(
+                search,
+                "it has another store or other settings than this host");
         return HF_ERR_OK;
     }
     search->jobs->uses_store = true;

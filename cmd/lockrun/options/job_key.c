@@ -14,7 +14,10 @@ enum { SHORT_HASH_DIGITS = 8 };
 
 bool job_class_is_for_fleet(const struct hf_class *class)
 {
-    return class->fleet && !hf_key_template_is_per_host(class->key);
+    /* An arbiter, whose rules have a digest, sends no scope. It puts the host
+     * into the template of a class for each host. */
+    return (class->fleet || class->digest) &&
+           !hf_key_template_is_per_host(class->key);
 }
 
 bool job_key_needs_folder(const struct lockrun_options *options)

@@ -213,6 +213,8 @@ void hf_job_end(struct hf_job *job, const struct hf_hold_info *run,
         hf_job_lose_run(job);
     if (is_same_run(&job->counted.run, &run->who.run))
         end_counted_run(job, &run->result);
+    job->ended_ms = MAX(
+        now_ms, MIN(run->who.run.started_ms, now_ms + HF_CLOCK_TOLERANCE_MS));
     if (run->result.ending)
         record_outcome(job, run, now_ms);
 }

@@ -44,6 +44,9 @@ struct hf_job {
      * lost; a lost run has no result. Only `who`, `token`, `created`, `age_ms`
      * (how long it held the key) and `result` are stored. */
     struct hf_hold_info last;
+    /* When a run last ended. That is no earlier than its start, even if its
+     * client's clock is a little ahead. */
+    int64_t ended_ms;
     /* The latest write of the record is the one that set `last`. That is how a
      * watcher tells an outcome from the other writes. */
     bool has_new_outcome;

@@ -24,15 +24,11 @@ enum { SEARCH_COST = 32 };
 
 static int64_t last_activity(const struct hf_job *job)
 {
-    const struct hf_hold_info *last = &job->last;
-    int64_t started_ms =
-        MAX(job->unfinished.run.started_ms, job->counted.run.started_ms);
+    /* Version 0.10.0 has not recorded when a run ended. */
+    int64_t ended_ms =
+        job->ended_ms ? job->ended_ms : job->last.who.since_wall_ms;
 
-    /* A start without a period may come from a clock that is far ahead. */
-    started_ms = MIN(MAX(started_ms, last->who.run.started_ms),
-                     job->written_ms + HF_CLOCK_TOLERANCE_MS);
-    return MAX(started_ms, MIN(last->who.since_wall_ms + last->result.ran_ms,
-                               job->written_ms));
+    return MAX(ended_ms, job->unfinished.run.started_ms);
 }
 
 struct hf_job_facts hf_job_facts_of(const struct hf_job *job)

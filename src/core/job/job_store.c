@@ -38,7 +38,7 @@ static const struct hf_field fields[] = {
     FIELD("uid", last.who.uid, U32),
     FIELD("program", last.who.program, TEXT),
     FIELD("note", last.who.note, TEXT),
-    FIELD("started_ms", last.who.run.started_ms, I64),
+    FIELD("ended_ms", ended_ms, I64),
     FIELD("since_wall_ms", last.who.since_wall_ms, I64),
     HF_FIELD_NAMES_AS("outcome", struct hf_job, last.result.ending, OPTIONAL,
                       hf_ending_names),
@@ -66,7 +66,7 @@ static const struct hf_field fields[] = {
 static bool is_valid(const struct hf_job *job)
 {
     int64_t times = job->written_ms | job->listed_ms | job->success_started_ms |
-                    job->last.who.run.started_ms | job->last.who.since_wall_ms |
+                    job->ended_ms | job->last.who.since_wall_ms |
                     job->unfinished.run.started_ms | job->due.tried_ms |
                     job->counted.run.started_ms | job->counted.run.period_ms |
                     job->due.every_ms | job->due.since_ms | job->due.ok_ms;

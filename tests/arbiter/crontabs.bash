@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+# Helpers for hosts that have their own crontabs, name and time zone. The test plays cron, and sets
+# the wall clock of the arbiter and all hosts together. Load this file after hosts.bash.
+
+FLEET='--class=batch --namespace=shop/prod'
+
+# crontabs_setup HOST...
+crontabs_setup() {
+    local host
+    arbiter_setup
+    [ "$(id -u)" = 0 ] && unshare --mount --uts true || skip 'needs root and namespaces'
+    chmod 755 "$D"
+    cd "$D"
+    ln -s /bin/sh cron
+    hosts_start "$@" >enrolled 2>&1
+    export TZ=UTC
+    for host; do
+        mkdir -p "$host"/{etc/cron.d,var/lib,var/spool/cron/crontabs}
+        mkdir -m 1777 "$host/var/tmp"
+        cp /etc/{hosts,debian_version,ld.so.cache} "$host/etc/"
+        printf '%s\n' "root:x:0:0::$D:/bin/sh" "app:x:4242:4242::$D:/bin/sh" >"$host/etc/passwd"
+        printf '%s\n' root:x:0: app:x:4242: >"$host/etc/group"
+        md5sum <<<"$host" | cut -c -32 >"$host/etc/machine-id"
+    done
+    monday=$(date -d 'next monday + 7 days' +%s)
+    clock=(env)
+}
+
+# it_is DAY HH:MM: set all clocks to that time of a week to come, in which day 1 is the Monday.
+# The arbiter is restarted for that.
+it_is() {
+    local offset=$((monday + ($1 - 1) * 86400 + $(date -d "1970-01-01 $2" +%s) + 2 - EPOCHSECONDS))
+    # libc takes the place of jemalloc, with which libfaketime cannot start.
+    clock=(env "LD_PRELOAD=$(faketime now printenv LD_PRELOAD) libc.so.6" "FAKETIME=+$offset" NO_FAKE_STAT=1
+        FAKETIME_DONT_FAKE_MONOTONIC=1)
+    arbiter() { exec "${clock[@]}" arbiter "$@"; }
+    arbiter_stop
+    arbiter_run --store="sqlite:$D/state/lock.db" --classes="$D/classes" \
+        --listen="unix:$socket,https:127.0.0.1:$port" --address="localhost:$port" "${@:3}"
+}
+
+# at HOST COMMAND...: run COMMAND as root on HOST.
+at() {
+    on "$1" unshare --mount --uts sh -ec 'hostname "$0"; mount --bind "$0/var" /var
+        mount --bind "$0/etc" /etc; exec "$@"' "$1" "${clock[@]}" "${@:2}"
+}
+
+# operator ARGUMENT...: run lockctl on the arbiter's socket.
+operator() { "${clock[@]}" lockctl "$@"; }
+
+# syncs HOST: the kernel dates the schedule files by the real clock, so they are dated again.
+syncs() {
+    at "$1" lockctl cron sync || return
+    touch -c -d "$("${clock[@]}" date)" "$1"/var/lib/holdfast-cron/*
+}
+
+# write_crontab HOST LINE...: these lines of /etc/cron.d/app, below lockrun with $OPTIONS or $FLEET.
+write_crontab() {
+    printf '%s\n' "SHELL=$(type -P lockrun)" "LOCKRUN_OPTIONS=${OPTIONS-$FLEET}" "${@:2}" >"$1/etc/cron.d/app"
+}
+has_crontab() { write_crontab "$@" && syncs "$1"; }
+
+# fires HOST LINE: a process called cron starts that line below lockrun.
+fires() {
+    at "$1" env LOGNAME="${AS-root}" SHELL=lockrun LOCKRUN_OPTIONS="${OPTIONS-$FLEET}" \
+        ./cron -c 'lockrun -c "$0"; exit' "$2"
+}
+
+# state_is JOB STATE
+state_is() { operator jobs "$1" | tee -a /dev/stderr | grep "^[^ ]*/$1  *$2\b" >/dev/null; }
+runs_are() { [ "$(xargs <ran)" = "$*" ] || { cat ran; false; }; }

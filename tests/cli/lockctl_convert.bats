@@ -1,0 +1,123 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests `lockctl cron convert`. tests/hosts/cron.bats runs its result under a real cron.
+load slots_and_periods
+
+setup() { lockrun_setup; }
+teardown() { lockrun_teardown; }
+
+# Converts standard input to the files "new" and "warnings". A second conversion must change nothing.
+convert() {
+    lockctl cron convert shop/prod 2>warnings | sed 's,^SHELL=/.*/lockrun$,SHELL=/usr/bin/lockrun,' >new
+    cat new warnings
+    lockctl cron convert shop/prod <new 2>/dev/null | diff new -
+}
+names_are() { [ "$(grep -oP '.*# job: \K[^%]*' new | xargs)" = "$*" ]; }
+
+@test "the guide's command gives the guide's crontab" {
+    recipe docs/cron.md '@reboot' | sed 's/job: invoices/job: send-invoices/' >expected
+    grep -v '^[A-Z]' expected | sed 's/ # job.*//' >old
+    program bin/crontab 'cat old'
+    recipe docs/cron.md 'cron convert' | in_cron
+    diff <(grep -v ^SHELL= expected) <(grep -v ^SHELL= crontab.new)
+}
+
+@test "each line keeps its shell, its place, its comment and its name" {
+    convert <<'END'
+SHELL=/bin/bash
+#Ansible: first
+0 3 * * * first # nightly
+@reboot start
+0 3 * * * lockrun --key=x -- own
+0 4 * * * mail -s "# job: no" root%Dear reader,%100\% done
+SHELL = "/bin/zsh"
+0 5 * * * other # job: first
+END
+    diff new - <<'END'
+LOCKRUN_SHELL=/bin/bash
+SHELL=/usr/bin/lockrun
+LOCKRUN_OPTIONS=--class=batch --namespace=shop/prod
+#Ansible: first
+0 3 * * * first # nightly # job: first-2
+SHELL=/bin/bash
+@reboot start
+0 3 * * * lockrun --key=x -- own
+SHELL=/usr/bin/lockrun
+0 4 * * * mail -s "# job: no" root # job: mail-root%Dear reader,%100\% done
+LOCKRUN_SHELL = "/bin/zsh"
+0 5 * * * other # job: first
+END
+}
+
+@test "the crontab of version 0.10.0 gets a namespace and names" {
+    printf '%s\n' SHELL=/usr/bin/lockrun 'LOCKRUN_OPTIONS="--class=batch --skip"' '0 3 * * * root backup' \
+        LOCKRUN_OPTIONS=--key=db '0 4 * * * root vacuum' | head -c -1 | convert
+    grep -Fx 'LOCKRUN_OPTIONS="--class=batch --skip --namespace=shop/prod"' new
+    names_are backup
+    [ "$(wc -l <new)" = 5 ]
+}
+
+@test "M09: names tell similar lines apart, and equal commands are one job" {
+    convert <<'END'
+0 1 * * * cd /srv/shop && php artisan orders:expire >/dev/null 2>&1
+0 1 * * * /bin/bash -l -c 'cd /srv && RAILS_ENV=production bundle exec rake mail:digest --silent'
+0 1 * * * php /srv/shop/cron.php
+0 1 * * * php /srv/wiki/cron.php
+0 1 * * * nice -n 19 ./report.sh --daily
+0 2 * * 0 nice -n 19 ./report.sh --weekly
+0 9 * * * nice -n 19 ./report.sh --daily
+DATABASE=other
+0 1 * * * nice -n 19 ./report.sh --daily
+END
+    names_are orders-expire mail-digest cron-shop cron-wiki report-daily report-weekly report-daily report-daily-2
+}
+
+@test "no name has an assignment, the value of an option or the secret of an address" {
+    sed 's/^/0 1 * * * /; p; s/hush/hushed/g' <<'END' | convert
+mysqldump -uroot -phush --password=hush --password hush -p hush shop
+PGPASSWORD=hush psql shop
+PASS=a/hush.sh psql
+PASS+=a/hush psql
+export PASS=hush; env PASS="a hush" php crawl.php key=hush Hush12
+curl -u me:hush https://me:hush@shop.example/cron/hush6 'https://shop.example/?hush'
+echo hush | psql
+bash -c 'PASS=hush psql'
+PASS=$(echo hush | cat) psql
+END
+    [ "$(grep -o '# job: .*' new | grep -vi hush | sort -u | wc -l)" = 18 ]
+}
+
+@test "M10: hidden exit statuses, guards and lines that cannot be named get a warning" {
+    convert <<END
+0 1 * * * job || echo failed
+0 1 * * * dump | gzip >db.gz
+0 1 * * * test -e /primary && job
+0 1 * * * job "\$(date +%F)"
+0 1 * * * job # job: two words
+0 1 * * * job $(printf '%0990d' 0)
+0 1 * * * cd /srv; echo begin; job || { echo failed; exit 1; }
+END
+    [ "$(grep -oP 'line \K\d+' warnings | sort | xargs)" = '1 2 3 4 5 6' ]
+    grep -- --max-run warnings
+}
+
+@test "a wrong namespace or an empty input prints no crontab" {
+    exits 64 'is not valid' lockctl cron convert 'shop prod' </dev/null
+    exits 64 empty lockctl cron convert shop </dev/null
+}
+
+@test "the recipes for Ansible and whenever write lines that need no conversion" {
+    [ "$(id -u)" = 0 ] && command -v ansible-playbook whenever | grep -c . | grep -qx 2 || skip 'needs root, Ansible and whenever'
+    program bin/crontab "if [ \$1 = -l ]; then cat $D/written; else cp \$1 $D/written; fi"
+    { printf '%s\n' '- hosts: localhost' '  gather_facts: false' '  tasks:'
+        recipe holdfast-recipes.7 'ansible.builtin' | sed 's/^/  /'; } >play.yaml
+    touch written
+    HOME=$D PATH=$D/bin:$PATH LC_ALL=C.UTF-8 ansible-playbook play.yaml </dev/null 2>&1 | cat
+    recipe holdfast-recipes.7 'job_template' >schedule.rb
+    whenever --load-file schedule.rb >generated
+    for file in written generated; do
+        convert <$file
+        diff new $file
+        names_are invoices
+    done
+}

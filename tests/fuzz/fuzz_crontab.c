@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Fuzzes what root does with a crontab that a user has written. The first line
+ * of the input is a zone, and the rest is the crontab. Its jobs must be ones
+ * that an arbiter accepts, and their times must advance.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/lockctl/cron/exit_status.h"
+#include "cmd/lockctl/cron/proposal.h"
+#include "cmd/lockctl/cron/user_jobs.h"
+#include "core/cron/cron_index.h"
+#include "tests/fuzz/fuzz.h"
+
+#define NOW_MS INT64_C(1806195000000)
+
+static void check_job(struct hf_cron_job *job, const struct hf_zone *zone)
+{
+    const struct hf_cron_list list = {
+        .parts = 1, .zone = "0+0", .jobs = job, .job_count = 1};
+
+    must(!hf_cron_list_mistake(&list));
+    must(hf_schedule_next(job->schedule, zone, NOW_MS) > NOW_MS);
+    must(hf_schedule_last(job->schedule, zone, NOW_MS) <= NOW_MS);
+    must(!job->period_ms ||
+         hf_zone_period_end(zone, job->period_ms, NOW_MS) > NOW_MS);
+}
+
+static void check_proposal(const char *command)
+{
+    struct proposal twins[] = {{.command = command}, {.command = command}};
+
+    proposals_name_all(twins, 2);
+    must(strcmp(twins[0].name, twins[1].name) != 0);
+    must(!hf_key_check(phrase_of("a/%s", twins[1].name).text, NULL));
+    (void)exit_status_is_replaced(command);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct account account = {
+        .name = "app", .uid = 7, .real_home = "/home/app"};
+    struct fuzz_input input = {data, size};
+    char *zone_text = fuzz_line(&input);
+    struct crontab crontab = {.text = fuzz_text(&input, SIZE_MAX),
+                              .user = "app",
+                              .is_debian = size % 2};
+    const struct cron_host host = {&crontab, &account};
+    struct user_jobs jobs = {.uid = account.uid};
+    struct hf_error error;
+    struct hf_zone zone;
+
+    if (!hf_zone_parse(zone_text, &zone))
+        zone = (struct hf_zone){.count = 1};
+    must(crontab_parse(&crontab));
+    for (size_t i = 0; i < crontab.count; i++) {
+        crontab.lines[i].account = &account;
+        if (crontab.lines[i].command)
+            check_proposal(crontab.lines[i].command);
+    }
+    must(!user_jobs_find(&jobs, &host, &error));
+    for (size_t i = 0; i < jobs.count; i++)
+        check_job(&jobs.jobs[i], &zone);
+    user_jobs_clear(&jobs);
+    crontab_clear(&crontab);
+    free(zone_text);
+    return 0;
+}
