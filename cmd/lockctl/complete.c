@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl complete keys|classes [PREFIX]` lists keys or classes for shell
- * completion. It runs while the user types, so it must be fast and must print
- * no errors.
+ * `lockctl complete keys|jobs|classes [PREFIX]` lists keys, jobs or classes for
+ * shell completion. It runs while the user types, so it must be fast and must
+ * print no errors.
  */
 #include "cmd/lockctl/complete.h"
 
@@ -11,6 +11,8 @@
 #include "base/words.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/class/text.h"
+#include "cmd/lockctl/jobs/name.h"
+#include "cmd/lockctl/jobs/reader.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"
 
@@ -58,6 +60,29 @@ static void offer_keys(struct lockctl *ctl, const char *prefix,
     list_clear(&list);
 }
 
+/* A job is offered by its name if that fits, and otherwise by its key. */
+static void offer_jobs(struct lockctl *ctl, const char *prefix,
+                       struct hf_buf *to)
+{
+    const struct job_query query = {.search = prefix,
+                                    .enough = 5 * HF_JOBS_PAGE,
+                                    .skips_other_users = true};
+    struct history history = {.key = ""};
+    struct hf_jobs_out summary;
+    struct hf_error error;
+
+    if (!lockctl_open(ctl, true, &error))
+        (void)jobs_read(ctl, &query, &history, &summary, &error);
+    for (size_t i = 0; i < history.jobs.count; i++) {
+        const char *key = history.jobs.list[i].info.last.key;
+        struct phrase name = job_name_of(key);
+
+        offer_name(hf_begins_with(name.text, prefix) ? name.text : key, prefix,
+                   to);
+    }
+    history_clear(&history);
+}
+
 static void offer_policy(struct lockctl *ctl, const char *prefix,
                          struct hf_buf *to)
 {
@@ -95,6 +120,8 @@ void lockctl_offer(struct lockctl *ctl, enum hf_opt_offer offer,
     ctl->is_quiet = true;
     if (offer == HF_OFFER_KEY)
         offer_keys(ctl, prefix, to);
+    else if (offer == HF_OFFER_JOB)
+        offer_jobs(ctl, prefix, to);
     else if (offer == HF_OFFER_CLASS && class_has_arbiter(ctl))
         offer_policy(ctl, prefix, to);
     else if (offer == HF_OFFER_CLASS)
@@ -110,6 +137,8 @@ int lockctl_complete(struct lockctl *ctl)
 
     if (strcmp(what, "keys") == 0)
         lockctl_offer(ctl, HF_OFFER_KEY, prefix, &ctl->out);
+    else if (strcmp(what, "jobs") == 0)
+        lockctl_offer(ctl, HF_OFFER_JOB, prefix, &ctl->out);
     else if (strcmp(what, "classes") == 0)
         lockctl_offer(ctl, HF_OFFER_CLASS, prefix, &ctl->out);
     else

@@ -102,13 +102,14 @@ struct hf_opt_pairs {
     const char *pairs[HF_OPT_PAIRS_MAX]; /* "NAME=VALUE"; NAME is not empty */
 };
 
-/* What a shell offers as completions of a value or an operand. For keys and
- * classes the shell runs the tool's `completer`. */
+/* What a shell offers as completions of a value or an operand. For keys, jobs
+ * and classes the shell runs the tool's `completer`. */
 enum hf_opt_offer {
     HF_OFFER_NOTHING,
     HF_OFFER_FILE,
     HF_OFFER_COMMAND,
     HF_OFFER_KEY,
+    HF_OFFER_JOB,
     HF_OFFER_CLASS
 };
 

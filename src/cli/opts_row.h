@@ -79,6 +79,8 @@ static inline const char *hf_offer_completer_word(enum hf_opt_offer offer)
 {
     if (offer == HF_OFFER_KEY)
         return "keys";
+    if (offer == HF_OFFER_JOB)
+        return "jobs";
     return offer == HF_OFFER_CLASS ? "classes" : NULL;
 }
 

@@ -57,6 +57,7 @@ teardown() { arbiter_teardown; }
     exits 0 'did you mean shop/prod/invoices?' operator freeze shop/prd/invoices --until=1h --reason=x
     exits 0 'froze shop/prod/invoices ' operator freeze seq --until=1h --reason=x
     exits 0 'lifted the freeze of shop/prod/invoices' operator thaw invoices
+    [ "$(operator complete jobs inv) $(operator complete jobs shop/)" = "invoices shop/prod/invoices" ]
 }
 
 @test "M09: a terminal of 80 columns has the name, the state and the times" {
@@ -102,7 +103,7 @@ teardown() { arbiter_teardown; }
 @test "the success of lockctl run satisfies --until-success, and its failure does not" {
     local line='test -e fixed # job: import'
     OPTIONS="$FLEET --once-per=day --until-success"
-    has_crontab web1 "0 * * * * root $line"
+    has_crontab web1 "${clock[@]:1}" "0 * * * * root $line"
     exits 1 '' at web1 lockctl run import
     exits 1 '' fires web2 "$line"
     touch fixed

@@ -68,8 +68,11 @@ END
 0 9 * * * nice -n 19 ./report.sh --daily
 DATABASE=other
 0 1 * * * nice -n 19 ./report.sh --daily
+15 3 * * * task -a one
+*/5 * * * * task -a two
 END
-    names_are orders-expire mail-digest cron-shop cron-wiki report-daily report-weekly report-daily report-daily-2
+    names_are orders-expire mail-digest cron-shop cron-wiki report-daily report-weekly report-daily report-daily-2 \
+        task-at-0315 task-every-5m
 }
 
 @test "no name has an assignment, the value of an option or the secret of an address" {

@@ -27,9 +27,10 @@ static void check_job(struct hf_cron_job *job, const struct hf_zone *zone)
          hf_zone_period_end(zone, job->period_ms, NOW_MS) > NOW_MS);
 }
 
-static void check_proposal(const char *command)
+static void check_proposal(const char *command, const char *schedule)
 {
-    struct proposal twins[] = {{.command = command}, {.command = command}};
+    struct proposal twins[] = {{.command = command, .schedule = schedule},
+                               {.command = command, .schedule = "@daily"}};
 
     proposals_name_all(twins, 2);
     must(strcmp(twins[0].name, twins[1].name) != 0);
@@ -57,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < crontab.count; i++) {
         crontab.lines[i].account = &account;
         if (crontab.lines[i].command)
-            check_proposal(crontab.lines[i].command);
+            check_proposal(crontab.lines[i].command, crontab.lines[i].schedule);
     }
     must(!user_jobs_find(&jobs, &host, &error));
     for (size_t i = 0; i < jobs.count; i++)

@@ -119,6 +119,7 @@ static void propose_names(struct conversion *conversion)
 
         if (!is_wrapped(line) || strstr(line->settings.options, "--key"))
             continue;
+        proposal->schedule = line->schedule;
         if (job_name_read(line->command, proposal->name, &error))
             lockctl_note(
                 "line %u: %s; lockrun refuses the line until you correct that",

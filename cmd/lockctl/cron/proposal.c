@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/words.h"
@@ -14,7 +15,8 @@
 #define UPPER "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define DIGITS "0123456789"
 /* The commands whose arguments only prepare the work. */
-#define PREPARATIONS ". [ [[ cd command exit export set sleep source test umask"
+#define PREPARATIONS                                                           \
+    ". [ [[ cd command date exit export rvm set sleep source test umask"
 /* The words that many lines have. */
 #define FILLERS                                                                \
     "artisan bin bundle cd console do done etc exec fi flock home local log "  \
@@ -80,6 +82,18 @@ static bool is_plain(const char *text)
     return consists_of(text, LOWER "_:.-") ||
            (consists_of(text, DIGITS) && strlen(text) <= 3) ||
            (consists_of(text, LOWER UPPER "_:.") && strpbrk(text, ":."));
+}
+
+/* Whether the word is like SendDigest or atlas2008_refresh. A random token has
+ * more capitals. */
+static bool is_identifier(const char *text)
+{
+    size_t capitals = 0;
+
+    for (const char *at = text; *at; at++)
+        capitals += isupper((unsigned char)*at) != 0;
+    return (consists_of(text, LOWER UPPER) && 3 * capitals <= strlen(text)) ||
+           (consists_of(text, LOWER DIGITS "_") && strchr(text, '_'));
 }
 
 static void cut_extension(char *name)
@@ -153,6 +167,8 @@ static void add_argument(struct proposal *line, char *word, bool may_be_value,
         add_path(line, word, strstr(word, "lock") ? CONTEXT : rank);
     } else if (is_plain(word)) {
         add_word(line, word, isdigit((unsigned char)*word) ? CONTEXT : rank);
+    } else if (is_identifier(word)) {
+        add_word(line, word, DETAIL);
     }
 }
 
@@ -279,34 +295,84 @@ static void add_differences(const struct proposal *lines, size_t count,
     }
 }
 
-static bool is_taken(const struct proposal *lines, size_t count,
-                     const struct proposal *line)
+/* Returns a word for the first minute and hour of a schedule, such as
+ * "at-0315". */
+static struct phrase word_for_time(const char *schedule)
+{
+    const char *hour = schedule + strcspn(schedule, " ");
+
+    if (*schedule == '@')
+        return phrase_of("%.*s", (int)strspn(schedule + 1, LOWER),
+                         schedule + 1);
+    if (*schedule == '*')
+        return phrase_of("every-%lum", schedule[1] == '/'
+                                           ? strtoul(schedule + 2, NULL, 10)
+                                           : 1);
+    if (hf_begins_with(hour, " *"))
+        return phrase_of("at-%02lu", strtoul(schedule, NULL, 10));
+    return phrase_of("at-%02lu%02lu", strtoul(hour, NULL, 10),
+                     strtoul(schedule, NULL, 10));
+}
+
+static bool has_twin_at_other_time(const struct proposal *lines, size_t count,
+                                   const struct proposal *line)
 {
     for (const struct proposal *other = lines; other < lines + count; other++) {
-        if (other != line && strcmp(other->name, line->name) == 0)
+        if (other->command && strcmp(other->name, line->name) == 0 &&
+            strcmp(word_for_time(other->schedule).text,
+                   word_for_time(line->schedule).text) != 0)
             return true;
     }
     return false;
 }
 
+/* Whether an earlier line has the name, or one that had it before. */
+static bool is_taken(const struct proposal *lines, size_t count,
+                     const struct proposal *line)
+{
+    for (const struct proposal *other = lines; other < lines + count; other++) {
+        if ((other < line || !other->command) &&
+            strcmp(other->name, line->name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void make_unique(const struct proposal *lines, size_t count,
+                        struct proposal *line)
+{
+    size_t size;
+
+    if (line->needs_time)
+        (void)append(line->name, word_for_time(line->schedule).text,
+                     JOB_NAME_SIZE - 1 - NUMBER_ROOM);
+    size = strlen(line->name);
+    for (unsigned number = 2; is_taken(lines, count, line); number++)
+        snprintf(line->name + size, sizeof(line->name) - size, "-%u", number);
+}
+
+/* Each step compares a line with what the step before has made of all others.
+ */
 void proposals_name_all(struct proposal *lines, size_t count)
 {
-    for (struct proposal *line = lines; line < lines + count; line++) {
+    struct proposal *line;
+
+    for (line = lines; line < lines + count; line++) {
         if (line->command) {
             add_words(line, line->command, 0);
             make_stem(line);
+            memcpy(line->name, line->stem, sizeof(line->name));
         }
     }
-    for (struct proposal *line = lines; line < lines + count; line++) {
-        size_t size;
-
-        if (!line->command)
-            continue;
-        memcpy(line->name, line->stem, sizeof(line->name));
-        add_differences(lines, count, line);
-        size = strlen(line->name);
-        for (unsigned number = 2; is_taken(lines, count, line); number++)
-            snprintf(line->name + size, sizeof(line->name) - size, "-%u",
-                     number);
+    for (line = lines; line < lines + count; line++) {
+        if (line->command)
+            add_differences(lines, count, line);
+    }
+    for (line = lines; line < lines + count; line++)
+        line->needs_time =
+            line->command && has_twin_at_other_time(lines, count, line);
+    for (line = lines; line < lines + count; line++) {
+        if (line->command)
+            make_unique(lines, count, line);
     }
 }

@@ -18,6 +18,7 @@ struct proposal {
     /* The caller sets these. `command` is NULL for a line that needs no name,
      * and `name` is "" unless the line has one already. */
     const char *command;
+    const char *schedule;
     char name[JOB_NAME_SIZE];
 
     /* The words that may be used, in the order of the line. */
@@ -27,6 +28,7 @@ struct proposal {
     } words[PROPOSAL_WORDS_MAX];
     size_t word_count;
     char stem[JOB_NAME_SIZE]; /* the name, if no other line were similar */
+    bool needs_time; /* Only its schedule tells it from another line. */
 };
 
 /* Sets the name of each line that has a command. It differs from all other
