@@ -703,10 +703,6 @@ void hf_session_acquire(struct hf_session *session,
         return;
     }
     session->want = *want;
-    if (want->ttl_ms) {
-        session->options.ttl_ms = want->ttl_ms;
-        session->options.grace.ns = -1;
-    }
     session->wait_until = hf_time_add(now, hf_span_ms(wait_ms));
     open_session(session, now, wall);
 }

@@ -83,9 +83,6 @@ struct hf_session_want {
     char key[HF_KEY_SIZE];
     enum hf_mode mode;
     int64_t wait_ms; /* 0 tries once; negative selects the class's default */
-    /* If not 0, this replaces the TTL in the session's options, and resets the
-     * grace period to its default. */
-    int64_t ttl_ms;
     /* If not 0, the hash (hf_class.digest) of the class rules from which the
      * key was derived. The request fails with OUTDATED if the rules have
      * changed since. */
@@ -201,8 +198,7 @@ bool hf_session_was_not_held(const struct hf_session *session);
  * Create a session that shares its transport with others, and ask for its key
  * at once. Returns NULL if out of memory. The transport must lead to an
  * arbiter, and all its sessions need the same class and TTL. `want->wait_ms`
- * must not be negative, `want->ttl_ms` is ignored, and `want->run` must be all
- * zeros.
+ * must not be negative, and `want->run` must be all zeros.
  *
  * Such a session differs from one that hf_session_new has made:
  * - It gets its answers from the owner, through hf_session_take_answer.
