@@ -183,6 +183,7 @@ static void process_start(struct sim_run *run, struct sim_client *client)
     process->serial = ++run->processes;
     process->client = client->index;
     process->transport.transport.ops = &transport_ops;
+    process->began_under_seal = sim_oracle_is_sealed(run);
     plan_process(run, process);
     open_store(run, process);
     fill_options(run, process, &options);
@@ -353,6 +354,7 @@ static void must_die(struct sim_run *run, struct sim_process *process,
                      struct hf_time now)
 {
     run->counts.kills++;
+    sim_oracle_failed(run, process, "kills its job");
     sim_print(run, "%s kills its job: %s", sim_process_name(process),
               hf_session_error(process->session)->text);
     release_orphan(run, process, now);
@@ -370,6 +372,7 @@ static void is_over(struct sim_run *run, struct sim_client *client,
         break;
     case HF_SESSION_FAILED:
         run->counts.failed++;
+        sim_oracle_failed(run, process, "fails");
         sim_print(run, "%s failed: %s", sim_process_name(process),
                   hf_session_error(process->session)->text);
         break;
@@ -378,6 +381,8 @@ static void is_over(struct sim_run *run, struct sim_client *client,
                   hf_session_error(process->session)->code ? ", perhaps" : "");
         if (!hf_session_error(process->session)->code)
             sim_oracle_released(run, process);
+        else
+            sim_oracle_failed(run, process, "cannot release its key");
         break;
     default:
         sim_print(run, "%s has left", sim_process_name(process));
@@ -402,6 +407,7 @@ static void handle_event(struct sim_run *run, struct sim_client *client,
         break;
     case HF_SESSION_PLACE_LOST:
         run->counts.places_lost++;
+        sim_oracle_failed(run, process, "loses its place");
         process->rejoined = true;
         sim_print(run, "%s lost its place in the queue",
                   sim_process_name(process));
@@ -415,6 +421,7 @@ static void handle_event(struct sim_run *run, struct sim_client *client,
         sim_print(run, "%s is no longer in doubt", sim_process_name(process));
         break;
     case HF_SESSION_TERM:
+        sim_oracle_failed(run, process, "stops its job");
         must_end(run, process);
         break;
     case HF_SESSION_KILL:

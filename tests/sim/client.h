@@ -68,6 +68,7 @@ struct sim_process {
      * holds without waiting (`lockctl epoch advance --now`).
      */
     bool may_lose_lease;
+    bool began_under_seal; /* The store was sealed, or had no epoch yet. */
 
     bool job_runs;
     bool has_cgroup;

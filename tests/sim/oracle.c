@@ -107,6 +107,14 @@ static struct grant *grant_add(struct sim_oracle *oracle, const struct row *row)
 
 /* ---- the seal ---- */
 
+/* A seal or a new epoch excuses much, so the plan must have a cause for it. */
+static void check_epoch_may_end(struct sim_run *run)
+{
+    if (!run->oracle->sealed && !sim_plan_has(&run->plan, SIM_FAULT_RESTORE) &&
+        !sim_plan_has(&run->plan, SIM_FAULT_ADVANCE))
+        sim_violation(run, "epoch: it ends without a restore or an operator");
+}
+
 void sim_oracle_update_seal(struct sim_run *run)
 {
     struct sim_oracle *oracle = run->oracle;
@@ -116,6 +124,8 @@ void sim_oracle_update_seal(struct sim_run *run)
         !epoch->exists || epoch->sealed || epoch->epoch < identity.epoch_min ||
         memcmp(epoch->store_id, identity.id, sizeof(identity.id)) != 0;
 
+    if (sealed)
+        check_epoch_may_end(run);
     if (sealed && !oracle->sealed)
         oracle->sealed_since = run->now;
     if (sealed != oracle->sealed)
@@ -524,6 +534,8 @@ static void check_batch(struct sim_run *run)
     if (put && before.exists && put->epoch.epoch < before.epoch)
         sim_violation(run, "epoch: it falls from %" PRIu32 " to %" PRIu32,
                       before.epoch, put->epoch.epoch);
+    if (advanced)
+        check_epoch_may_end(run);
     sim_oracle_causes(run);
     check_ends(run, advanced);
     check_puts(run, queued);

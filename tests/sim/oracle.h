@@ -52,6 +52,9 @@ void sim_oracle_granted(struct sim_run *run, struct sim_process *process);
 void sim_oracle_renewed(struct sim_run *run, struct sim_process *process);
 /* The process was told that its key is released. */
 void sim_oracle_released(struct sim_run *run, struct sim_process *process);
+/* The session has failed, or has lost its lease, as `what` says. */
+void sim_oracle_failed(struct sim_run *run, const struct sim_process *process,
+                       const char *what);
 /* The job of the process starts now. */
 void sim_oracle_job_starts(struct sim_run *run, struct sim_process *process);
 /*

@@ -154,6 +154,18 @@ void sim_oracle_released(struct sim_run *run, struct sim_process *process)
                       sim_process_name(process), sim_key_name(process->key));
 }
 
+void sim_oracle_failed(struct sim_run *run, const struct sim_process *process,
+                       const char *what)
+{
+    const uint32_t harmless = 1U << SIM_FAULT_DRIFT | 1U << SIM_FAULT_EXPIRY |
+                              1U << SIM_FAULT_CANCEL | 1U << SIM_FAULT_JOBS |
+                              1U << SIM_FAULT_SHARED;
+
+    if (!(run->plan.faults & ~harmless) && !process->began_under_seal)
+        sim_violation(run, "liveness: %s %s, without a fault that explains it",
+                      sim_process_name(process), what);
+}
+
 /*
  * Return whether it is a violation if the job of `other` is still running when
  * a conflicting job starts.

@@ -44,6 +44,7 @@ struct job_record {
 
 static struct {
     struct host host;
+    int64_t began_at; /* The times of faults count from here. */
     struct hf_sim_random random;
     struct job_record *job_records;
     size_t count;
@@ -107,6 +108,60 @@ void auditor_client_exits(const struct run *run, bool is_clean)
     auditor_job_ends(run);
     if (run->job_record && is_clean && !task_is_killed())
         auditor.job_records[run->job_record - 1].released_at = world.now;
+}
+
+/* ---- what the plan excuses ---- */
+
+/* What a fault can do to the answers of the tools. */
+enum harm { HARMLESS, DELAYS_ROWS, LOSES_ROWS };
+
+static enum harm harm_of(enum fault_kind kind)
+{
+    switch (kind) {
+    case FAULT_CUT_HOST:
+    case FAULT_SLOW_HOST:
+    case FAULT_REPLAY:
+    case FAULT_KILL_CLIENT:
+    case FAULT_INTERRUPT:
+    case FAULT_PAUSE_HOST:
+    case FAULT_LOOK:
+    case FAULT_APPLY:
+    case FAULT_REVOKE:
+    case FAULT_FREEZE:
+    case FAULT_FORCE:
+    case FAULT_OMIT_CLASS:
+    case FAULT_ERRATIC:
+    case FAULT_ROAMING:
+        return HARMLESS;
+    case FAULT_WIPE:
+    case FAULT_DAMAGE:
+    case FAULT_TRIM:
+    case FAULT_FLOOD:
+    case FAULT_RESTORE:
+    case FAULT_REBUILD:
+    case FAULT_CORRUPT:
+    case FAULT_ODD_ARBITER:
+    case FAULT_ODD_MEMBER:
+    case FAULT_REPLACE:
+        return LOSES_ROWS;
+    default:
+        /* A trail that is behind misses the changes that etcd compacts. */
+        return fleet.plan.compact_every ? LOSES_ROWS : DELAYS_ROWS;
+    }
+}
+
+/* Return the worst harm of the faults that have begun. */
+static enum harm planned_harm(void)
+{
+    enum harm worst = HARMLESS;
+
+    for (size_t i = 0; i < fleet.plan.fault_count; i++) {
+        const struct fault *fault = &fleet.plan.faults[i];
+
+        if (auditor.began_at + fault->at <= world.now)
+            worst = MAX(worst, harm_of(fault->kind));
+    }
+    return worst;
 }
 
 /* ---- lockaudit who ---- */
@@ -174,7 +229,7 @@ static bool has_gap(const struct hf_spans *spans, int64_t first, int64_t last)
 static bool may_be_unrecorded(const struct job_record *job_record,
                               const struct hf_spans *spans)
 {
-    return fleet.plan.fault_count &&
+    return planned_harm() == LOSES_ROWS &&
            has_gap(spans, job_record->asked_at, job_record->started_at) &&
            has_gap(spans, job_record->held_until, job_record->released_at);
 }
@@ -263,7 +318,7 @@ static void ask_who(struct tool_place place, struct job_record about)
               place.only ? place.only->machine->name : "all", (int)answer);
     if (answer != HF_WHO_UNKNOWN)
         check_holders(about.key, at, answer, &spans);
-    else if (!fleet.plan.fault_count && !task_is_killed() &&
+    else if (planned_harm() == HARMLESS && !task_is_killed() &&
              at > about.started_at + TOLERANCE &&
              at < about.held_until - TOLERANCE)
         verdict_fail("ignorant", "it is not known who had %s at %.1f s",
@@ -279,11 +334,12 @@ struct truth {
     struct job_record last;
     json_int_t runs;
     json_int_t failures;
+    int64_t known_at;
 };
 
 static struct truth truth_of(const char *key)
 {
-    struct truth truth = {.runs = 0};
+    struct truth truth = {.known_at = world.now};
 
     for (const struct job_record *job_record =
              auditor.job_records + auditor.lost;
@@ -327,6 +383,14 @@ static void check_job(const char *key, const struct truth *truth,
                      "%s had %lld runs and %lld failures, not %lld and %lld",
                      key, truth->runs, truth->failures, number_in(job, "runs"),
                      number_in(job, "failures"));
+    if (job_record->token && is_running &&
+        !checker_may_be_taken_since(job_record->line, truth->known_at))
+        verdict_fail("jobs", "%s is shown as running, but nobody can have it",
+                     key);
+    if (job_record->token && json_is_object(last) && !last_token_in(job) &&
+        !job_record->line->abandoned_until && planned_harm() == HARMLESS)
+        verdict_fail("jobs", "%s is shown as lost, but no lease was abandoned",
+                     key);
     /* A run that was lost has no token in the job's record. */
     if (last_token_in(job) < job_record->token && !is_running &&
         (!json_is_object(last) || last_token_in(job)))
@@ -373,7 +437,7 @@ static void ask_jobs(struct tool_place place, struct job_record about)
 
     if (job_in(&before) && !before.says_incomplete)
         check_job(about.key, &truth, job_in(&before));
-    else if (!fleet.plan.fault_count && !task_is_killed() && truth.runs &&
+    else if (planned_harm() == HARMLESS && !task_is_killed() && truth.runs &&
              about.is_recorded)
         verdict_fail("ignorant", "the runs of %s are not known", about.key);
     if (job_in(&before) && must_raise_alarm(&truth, job_in(&before)))
@@ -471,6 +535,7 @@ void auditor_all_is_lost(void)
 void auditor_begin(void)
 {
     auditor.host.machine = machine_new("auditor");
+    auditor.began_at = world.now;
     auditor.random = world_random("auditor", 0);
     (void)task_start(auditor.host.machine, audit, NULL);
 }

@@ -3,8 +3,8 @@
  * The auditor checks the history that the tools report. It records what each
  * job really did. From time to time it runs `lockctl jobs` or `lockaudit who`,
  * on a machine whose clock is right, and compares the answer with its records.
- * If the simulation injects any fault, the answer "not known" is always
- * accepted.
+ * The answer "not known" is accepted once a fault of the arbiters or of etcd
+ * has begun, and a gap once a fault has begun that can make a trail lose rows.
  *
  * The names of the checks, and when each fails:
  *   who: an answer omits a holder whose grant or end lies outside of the
@@ -12,7 +12,7 @@
  *   jobs: an answer omits a run or a failure, or reports a wrong outcome.
  *   order: the last runs of a key are not listed from the newest to the oldest.
  *   silent: the last run has failed, but jobs --check exits with 0.
- *   ignorant: an answer is "not known", although no fault is injected.
+ *   ignorant: an answer is "not known", although no such fault has begun.
  */
 #ifndef TESTS_SIM_FLEET_AUDITOR_H
 #define TESTS_SIM_FLEET_AUDITOR_H

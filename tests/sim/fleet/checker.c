@@ -91,6 +91,12 @@ static int64_t taken_until(const struct line *line)
                MAX(line->frozen_until, dead_until));
 }
 
+bool checker_may_be_taken_since(const struct line *line, int64_t since)
+{
+    return !TAILQ_EMPTY(&line->runs) || taken_until(line) >= since ||
+           line->may_stop_until >= since;
+}
+
 void checker_disturbance(void)
 {
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
@@ -192,6 +198,13 @@ void checker_refused(const struct run *run, const struct hf_error *error)
         paths_promised_since(run->host, MAY_REFUSE) <= run->asked_at)
         verdict_fail("refused", "%s has a healthy path, but fails: %s",
                      run->name, error->text);
+}
+
+void checker_lease_failed(const struct run *run, const char *what)
+{
+    if (run->line->may_stop_until < run->asked_at &&
+        paths_promised_since(run->host, MAY_REFUSE) <= run->asked_at)
+        verdict_fail("lease", "%s has a healthy path, but %s", run->name, what);
 }
 
 void checker_gives_up(const struct run *run, const struct hf_error *error)
@@ -440,12 +453,25 @@ void checker_job_unlocked(struct run *run, const struct hf_error *why)
                                ? world.now - run->line->plan->ttl
                                : run->asked_at;
 
+    if (run->line->plan->class != CLASS_OPEN || run->line->plan->restarts)
+        verdict_fail(
+            "closed",
+            "%s runs without a lock, which its class or --restart forbids: %s",
+            run->name, why->text);
     if (paths_reachable_since(run->host) <= asking_since)
         verdict_fail(
             "unlocked",
             "%s runs without a lock, although an arbiter can decide: %s",
             run->name, why->text);
     run->is_unlocked = true;
+}
+
+void checker_job_goes_on(const struct run *run)
+{
+    if (world.now - MS > run->deadline)
+        verdict_fail("deadline",
+                     "%s is still at work %.3f s after its deadline", run->name,
+                     seconds(world.now - run->deadline));
 }
 
 void checker_renewed(const struct run *run, int64_t sent_at)

@@ -26,6 +26,12 @@
  * waiting, although nobody can be holding the key. fence: a fenced counter
  * loses an increment, or refuses the newest holder.
  *
+ * Three more checks keep lockrun from excusing itself:
+ *   closed: a job runs without a lock, although its line's plan forbids that.
+ *   deadline: a job goes on after the deadline that lockrun has named.
+ *   lease: a run loses its place in the queue, gets its key too late to start,
+ *     or cannot release it, although its host has a healthy path.
+ *
  * auditor.h lists the checks of the recorded history, and promise.h and
  * invariant.h those of the data in etcd.
  */
@@ -125,6 +131,8 @@ extern struct line lines[LINES_MAX];
  * checks.
  */
 void checker_begin(void);
+/* Return whether the line's key may have had a hold at or after `since`. */
+bool checker_may_be_taken_since(const struct line *line, int64_t since);
 
 /*
  * Report an event after which a key that was in use may stay taken for longer
@@ -181,6 +189,10 @@ void checker_job_unlocked(struct run *run, const struct hf_error *why);
  * suspended for any length of time before the write.
  */
 void checker_job_writes(struct run *run);
+/* Report that lockrun has seen the present time, and lets its job go on. */
+void checker_job_goes_on(const struct run *run);
+/* Report that the client could not keep or end its lease, as `what` says. */
+void checker_lease_failed(const struct run *run, const char *what);
 /* Report the success of a renewal that was sent at the time `sent_at`. */
 void checker_renewed(const struct run *run, int64_t sent_at);
 /* Report that the client tells its job to stop, because of `why`. */

@@ -179,7 +179,8 @@ static void advance_until_done(struct hf_sim_random *random,
              * same; see longest_ttl in lockctl-cluster(8).
              */
             if (is_set_up && !epoch.epoch && !epoch.checks.failed[0]) {
-                auditor_all_is_lost();
+                if (server->has_lost_disk)
+                    auditor_all_is_lost();
                 task_sleep(fleet.classes[CLASS_DEFAULT].ttl_max_ms * MS * 101 /
                            100);
             }

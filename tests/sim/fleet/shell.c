@@ -182,6 +182,7 @@ static void recall_rules(struct process *process)
 static void report_place_lost(struct process *process)
 {
     SAY(process, "has lost its place in the queue");
+    checker_lease_failed(process->run, "has lost its place in the queue");
 }
 
 static void report_retry(struct process *process)
@@ -251,10 +252,12 @@ static bool fails_to_start(struct process *process)
 
     if (take_signal(process))
         return true;
-    if (hf_time_reached(fsm_deadlines(fsm).term_at, fsm->now))
+    if (hf_time_reached(fsm_deadlines(fsm).term_at, fsm->now)) {
+        checker_lease_failed(process->run, "gets its key too late to start");
         fsm_abort(fsm, hf_err_status(HF_ERR_LOST), "exec");
-    else if (one_in(&process->run->random, 16))
+    } else if (one_in(&process->run->random, 16)) {
         fsm_abort(fsm, 127, "exec");
+    }
     return fsm->phase != PHASE_STARTING;
 }
 
@@ -293,6 +296,7 @@ static void watch_job(struct process *process)
         fsm_job_ended(&process->fsm, &end);
         return;
     }
+    checker_job_goes_on(process->run);
     wait_until(process, fsm_wake_at(&process->fsm),
                MIN(process->job_ends_at, world.now + SECOND));
     if (process->machine->wall_offset != wall_offset)
@@ -348,12 +352,13 @@ static void report_release(struct process *process)
     struct run *run = process->run;
     bool is_released = !error_of(process)->code;
     bool is_confirmed =
-        is_released &&
-        hf_session_busy(process->fsm.session)->answer == HF_ANSWER_DONE &&
+        run->line->may_stop_until < run->asked_at &&
         paths_promised_since(run->host, MAY_REFUSE) <= run->asked_at;
 
     SAY(process, "has ended, and %s",
         is_released ? "has released its key" : "could not release its key");
+    if (!is_released)
+        checker_lease_failed(run, "cannot release its key");
     once_job_ends(run, &process->result, is_confirmed);
     process->is_clean = is_released && !run->is_unlocked &&
                         process->result.ending != HF_ENDING_LOST;
