@@ -10,7 +10,7 @@
 #include "client/remote/arbiters.h"
 #include "client/remote/remote.h"
 #include "cmd/lockctl/call.h"
-#include "cmd/lockctl/cron/crontab.h"
+#include "cmd/lockctl/cron/user_jobs.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
@@ -145,6 +145,11 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
     return HF_ERR_OK;
 }
 
+void lockctl_close(struct lockctl *ctl)
+{
+    (void)ctl;
+}
+
 enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
                          struct hf_error *error)
 {
@@ -203,10 +208,69 @@ void others_read(struct lockctl *ctl, others_read_fn *reader,
     (void)history;
 }
 
-void crontabs_visit(crontab_visit_fn *visit, void *context)
+void others_read_if_new(struct lockctl *ctl, uid_t uid, others_read_fn *reader,
+                        struct history *history)
 {
-    (void)visit;
-    (void)context;
+    (void)ctl;
+    (void)uid;
+    (void)reader;
+    (void)history;
+}
+
+bool others_are_included(const struct lockctl *ctl)
+{
+    (void)ctl;
+    return false;
+}
+
+/* ---- the machine of lockctl has no crontabs ------------------------------ */
+
+struct user_jobs user_jobs_model(struct lockctl *ctl)
+{
+    (void)ctl;
+    return (struct user_jobs){.count = 0};
+}
+
+enum hf_err host_jobs_read(struct host_jobs *all, const struct user_jobs *model,
+                           struct hf_error *error)
+{
+    (void)model;
+    (void)error;
+    *all = (struct host_jobs){.count = 0};
+    return HF_ERR_OK;
+}
+
+const struct user_jobs *host_jobs_of(const struct host_jobs *all, uid_t uid)
+{
+    (void)all;
+    (void)uid;
+    return NULL;
+}
+
+void host_jobs_clear(struct host_jobs *all)
+{
+    (void)all;
+}
+
+const struct job_origin *user_jobs_origin(const struct user_jobs *jobs,
+                                          const char *key)
+{
+    (void)jobs;
+    (void)key;
+    abort();
+}
+
+struct phrase crontab_where(const struct crontab_line *line)
+{
+    (void)line;
+    abort();
+}
+
+void cron_host_zone(int64_t now_ms, char to[HF_ZONE_TEXT_SIZE])
+{
+    (void)now_ms;
+    (void)to;
+    abort();
 }
 
 /* ---- the commands -------------------------------------------------------- */
