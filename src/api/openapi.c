@@ -99,22 +99,34 @@ static void name_schema(int kind, const char *member, const char *role,
     to[size] = '\0';
 }
 
+/* Name `items` after their list in `fields`. Returns false if there is none. */
+static bool name_list_in(int kind, const struct hf_field *fields,
+                         const struct hf_field *items, char to[NAME_SIZE])
+{
+    for (const struct hf_field *field = fields; field->name; field++) {
+        if (field->of == items) {
+            name_schema(kind, field->name, "Item", to);
+            return true;
+        }
+    }
+    return false;
+}
+
 /*
  * Get the name of the schema for the items of a list. Several answers may have
  * lists of the same items; those lists share one schema, which is named after
- * the first of them.
+ * the first of them. Items that are in no answer are named after a request.
  */
 static void name_items(const struct hf_field *items, char to[NAME_SIZE])
 {
+    for (int kind = 0; kind < HF_REQUEST_COUNT; kind++) {
+        if (name_list_in(kind, hf_wire_rows[kind].out, items, to))
+            return;
+    }
     for (int kind = 0;; kind++) {
         hf_assert(kind < HF_REQUEST_COUNT);
-        for (const struct hf_field *field = hf_wire_rows[kind].out; field->name;
-             field++) {
-            if (field->of == items) {
-                name_schema(kind, field->name, "Item", to);
-                return;
-            }
-        }
+        if (name_list_in(kind, hf_wire_rows[kind].in, items, to))
+            return;
     }
 }
 
@@ -245,6 +257,22 @@ static bool has_body(const struct hf_wire_row *row)
     return !hf_wire_has_query(row) && row->in->name;
 }
 
+static void add_items_of(struct hf_json *json, int kind,
+                         const struct hf_field *fields)
+{
+    for (const struct hf_field *field = fields; field->name; field++) {
+        char name[NAME_SIZE];
+        char own_name[NAME_SIZE];
+
+        if (!field->of)
+            continue;
+        name_schema(kind, field->name, "Item", own_name);
+        name_items(field->of, name);
+        if (strcmp(name, own_name) == 0)
+            add_object(json, name, field->of);
+    }
+}
+
 static void add_schemas_of(struct hf_json *json, int kind)
 {
     const struct hf_wire_row *row = &hf_wire_rows[kind];
@@ -256,16 +284,8 @@ static void add_schemas_of(struct hf_json *json, int kind)
     name_schema(kind, "", "Answer", name);
     if (row->out->name)
         add_object(json, name, row->out);
-    for (const struct hf_field *field = row->out; field->name; field++) {
-        char own_name[NAME_SIZE];
-
-        if (!field->of)
-            continue;
-        name_schema(kind, field->name, "Item", own_name);
-        name_items(field->of, name);
-        if (strcmp(name, own_name) == 0)
-            add_object(json, name, field->of);
-    }
+    add_items_of(json, kind, row->in);
+    add_items_of(json, kind, row->out);
 }
 
 static void add_components(struct hf_json *json)
