@@ -8,16 +8,27 @@
 /* A shorter outage, such as an election, cannot make a host seem silent. */
 #define OUTAGE hf_span_ms(60000)
 
-/* Return how long the store has served, which is never 0. */
+/* A store that is full answers the poll, but takes no list from a host. */
+static bool is_serving(const struct job_poll *poll, struct hf_service *service)
+{
+    const struct hf_store_status *status =
+        hf_service_store(service)->traits.status;
+
+    return !poll->failures && !poll->problems.is_sealed &&
+           !(status && status->no_grants[0]);
+}
+
+/* Return how long the store has served, which is never 0. A time without polls
+ * is an outage too, because this arbiter was suspended then. */
 static struct hf_span update_service_time(struct job_poll *poll,
+                                          struct hf_service *service,
                                           struct hf_time now)
 {
-    if (!poll->problems.now_ms)
+    if (!poll->problems.now_ms ||
+        hf_time_since(now, poll->served_at).ns >= OUTAGE.ns)
         poll->serving_since = now;
-    else if (!poll->failures && !poll->problems.is_sealed)
+    if (is_serving(poll, service))
         poll->served_at = now;
-    else if (hf_time_since(now, poll->served_at).ns >= OUTAGE.ns)
-        poll->serving_since = now;
     return hf_span_max(hf_time_since(now, poll->serving_since), POLL_EVERY);
 }
 
@@ -31,7 +42,8 @@ void job_poll_tick(struct job_poll *poll, struct hf_service *service,
         .caller = {.identity = "arbiter", .sees_all = true},
         .in.jobs = {.states = HF_JOB_PROBLEMS, .limit = JOB_POLL_MAX},
     };
-    poll->request.in.jobs.served_for = update_service_time(poll, context->now);
+    poll->request.in.jobs.served_for =
+        update_service_time(poll, service, context->now);
     poll->is_submitted = true;
     poll->next_at = hf_time_add(context->now, POLL_EVERY);
     hf_service_submit(service, &poll->request, context->now, context->wall);
