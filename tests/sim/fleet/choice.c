@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "tests/sim/fleet/aim.h"
+#include "tests/sim/fleet/cron_plan.h"
 #include "tests/sim/fleet/plan.h"
 #include "tests/sim/fleet/server.h"
 

@@ -14,6 +14,7 @@
 #include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/contention.h"
+#include "tests/sim/fleet/cron.h"
 #include "tests/sim/fleet/crowd.h"
 #include "tests/sim/fleet/erratic.h"
 #include "tests/sim/fleet/mistake.h"

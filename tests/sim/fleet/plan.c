@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/fleet/choice.h"
+#include "tests/sim/fleet/cron_plan.h"
 
 static const struct {
     const char *name;
@@ -204,6 +205,14 @@ static bool is_contention(void)
     return !pinned_fault_count && one_in(&random, 4);
 }
 
+static void make_crontabs(struct plan *plan)
+{
+    plan->duration = CRON_DURATION;
+    plan->has_low_limits = false;
+    plan->faults[0] = draw_fault(plan, LINES_MAX, FAULT_CRONTABS, 0);
+    plan->fault_count = 1;
+}
+
 static void make_contention(struct plan *plan)
 {
     plan->is_contention = true;
@@ -227,6 +236,10 @@ void plan_draw(struct plan *plan, uint64_t parts)
     draw_fleet(plan);
     if (is_contention()) {
         make_contention(plan);
+        return;
+    }
+    if (faults[0] == FAULT_CRONTABS) {
+        make_crontabs(plan);
         return;
     }
     for (size_t part = 0; part < line_count; part++) {

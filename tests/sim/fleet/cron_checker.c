@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks the watching of schedules; see cron_checker.h. A function with a
+ * `margin` answers "surely" if that is SURELY, and "possibly" if it is
+ * POSSIBLY.
+ */
+#include "tests/sim/fleet/cron_checker.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/array.h"
+#include "tests/sim/fleet/fleet.h"
+#include "tests/sim/fleet/verdict.h"
+
+#define SURELY CRON_MARGIN
+#define POSSIBLY (-CRON_MARGIN)
+#define GRACE (10 * MINUTE)
+#define ABSENCE (15 * MINUTE)
+/* How long the arbiters may take to serve again after an outage. */
+#define RECOVERY (20 * SECOND)
+/* How often they look for silent hosts and removed jobs. */
+#define REVIEW (12 * SECOND)
+
+struct sync {
+    size_t host;
+    int64_t sent_at;
+    int64_t ended_at;
+    bool is_done;
+};
+
+static struct cron_attempt *last_attempts[CRON_LINES];
+static struct sync *syncs;
+static size_t sync_count, sync_room;
+
+#define EACH_ATTEMPT(name, line)                                               \
+    for (const struct cron_attempt *name =                                     \
+             last_attempts[(line)-cron_plan.lines];                            \
+         name; name = name->earlier)
+
+static const char *name_of(size_t host)
+{
+    return fleet.hosts[host].machine->name;
+}
+
+/* ---- what the plan says about the service ---- */
+
+static bool may_fail(int64_t from, int64_t until)
+{
+    return interval_meets(cron_plan.outage, from - RECOVERY, until) ||
+           (fleet.plan.server_count == 1 &&
+            interval_meets(cron_plan.restarts[0], from - RECOVERY, until));
+}
+
+/* Whether one arbiter has had a working store for all of an ABSENCE in this
+ * time. */
+static bool must_notice_absence(int64_t from, int64_t until)
+{
+    const int64_t length = ABSENCE + REVIEW + CRON_MARGIN;
+
+    for (int64_t at = from; at <= until - length; at += CRON_MARGIN) {
+        for (size_t i = 0; i < fleet.plan.server_count; i++) {
+            if (!may_fail(at, at + length) &&
+                !interval_meets(cron_plan.restarts[i], at - RECOVERY,
+                                at + length))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool may_notice_absence(int64_t from, int64_t until)
+{
+    int64_t outage =
+        MIN(until, cron_plan.outage.until) - MAX(from, cron_plan.outage.from);
+
+    return from < until &&
+           until - from - MAX(outage, 0) >= ABSENCE - CRON_MARGIN;
+}
+
+void cron_check_failure(int64_t since, const struct hf_error *error)
+{
+    if (!may_fail(since, world.now))
+        verdict_fail("refused", "there is no outage, but: %s", error->text);
+}
+
+/* ---- runs ---- */
+
+struct cron_attempt *cron_attempt_new(const struct cron_line *line, size_t host)
+{
+    struct cron_attempt **last = &last_attempts[line - cron_plan.lines];
+    struct cron_attempt *attempt = world_alloc(sizeof(*attempt));
+
+    *attempt = (struct cron_attempt){
+        .line = line,
+        .host = host,
+        .time = cron_last_time(
+            line, world.now + fleet.hosts[host].machine->wall_offset),
+        .asked_at = NEVER,
+        .started_at = NEVER,
+        .ended_at = NEVER,
+        .earlier = *last};
+    *last = attempt;
+    return attempt;
+}
+
+void cron_check_start(struct cron_attempt *attempt)
+{
+    EACH_ATTEMPT(other, attempt->line)
+    {
+        if (other->started_at != NEVER && other->time == attempt->time &&
+            other->host != attempt->host)
+            verdict_fail("twice", "%s and %s both run %s for %.0f s",
+                         name_of(other->host), name_of(attempt->host),
+                         attempt->line->key, seconds(attempt->time));
+    }
+    attempt->started_at = world.now;
+    verdict->jobs++;
+}
+
+/* Whether an outage may have kept the attempt's grant or release from arriving.
+ */
+static bool may_be_lost(const struct cron_attempt *attempt)
+{
+    return attempt->asked_at != NEVER &&
+           may_fail(attempt->asked_at, MIN(attempt->ended_at, world.now));
+}
+
+void cron_check_skip(const struct cron_attempt *attempt)
+{
+    const struct cron_line *line = attempt->line;
+    int64_t from = attempt->asked_at - CRON_MARGIN;
+
+    /* A lease from before an outage may outlast it. */
+    if (may_fail(from - CRON_TTL, attempt->ended_at) ||
+        interval_meets(line->freeze, from, world.now))
+        return;
+    EACH_ATTEMPT(other, line)
+    {
+        if ((other->started_at != NEVER || may_be_lost(other)) &&
+            (other->time >= attempt->time || other->ended_at >= from))
+            return;
+    }
+    verdict_fail("skipped", "%s skips %s, which has had no run for %.0f s",
+                 name_of(attempt->host), line->key, seconds(attempt->time));
+}
+
+/* ---- lists ---- */
+
+void cron_note_sync(size_t host, int64_t sent_at, bool is_done)
+{
+    hf_assert(HF_ARRAY_RESERVE(syncs, sync_count, sync_room));
+    syncs[sync_count++] = (struct sync){host, sent_at, world.now, is_done};
+}
+
+/* Return when the host's first list from `since` on was stored, or NEVER. */
+static int64_t first_sync(size_t host, int64_t since, int64_t margin)
+{
+    for (const struct sync *sync = syncs; sync < syncs + sync_count; sync++) {
+        if (sync->host != host || sync->sent_at < since)
+            continue;
+        if (margin == POSSIBLY)
+            return sync->sent_at;
+        if (sync->is_done)
+            return sync->ended_at;
+    }
+    return NEVER;
+}
+
+/* Return when the host's last list up to `at` was stored, or 0. */
+static int64_t last_sync(size_t host, int64_t at, int64_t margin)
+{
+    int64_t last = 0;
+
+    for (const struct sync *sync = syncs; sync < syncs + sync_count; sync++) {
+        bool is_stored = margin == SURELY
+                             ? sync->is_done && sync->ended_at + margin <= at
+                             : sync->sent_at <= at;
+
+        if (sync->host == host && is_stored)
+            last = margin == SURELY ? sync->sent_at : sync->ended_at;
+    }
+    return last;
+}
+
+/* Return since when no list has the line, or NEVER. */
+static int64_t unlisted_at(const struct cron_line *line, int64_t margin)
+{
+    int64_t at = 0;
+
+    for (size_t host = 0; host < line->host_count; host++)
+        at = MAX(at, first_sync(host, line->removed_at, margin));
+    return at;
+}
+
+/* ---- the states of jobs ---- */
+
+/* Whether no run was at work between the scheduled `time` and `at`. No
+ * simulation is long enough for a running job to become overdue. */
+static bool is_idle(const struct cron_line *line, int64_t time, int64_t at,
+                    int64_t margin)
+{
+    EACH_ATTEMPT(run, line)
+    {
+        /* The service does not know when a lost run has ended. */
+        bool has_ended_since = run->ended_at >= time - margin &&
+                               (margin == SURELY || !may_be_lost(run));
+
+        if (run->started_at <= at + margin &&
+            (run->time >= time || has_ended_since))
+            return false;
+    }
+    return true;
+}
+
+static bool is_overdue(const struct cron_line *line, int64_t at, int64_t margin)
+{
+    int64_t latest = at - GRACE - line->jitter - margin;
+
+    if (unlisted_at(line, -margin) <= at + margin ||
+        interval_meets(line->freeze, at - margin, at + margin))
+        return false;
+    /* All hosts send their first list within the first minute. */
+    for (int64_t time = MINUTE; time <= latest; time += MINUTE) {
+        /* A freeze excuses a time if it may have met a punctual attempt. */
+        bool is_frozen = interval_meets(line->freeze, time - margin,
+                                        time + line->jitter + MINUTE + margin);
+
+        if (cron_last_time(line, time) == time && !is_frozen &&
+            is_idle(line, time, at, margin))
+            return true;
+    }
+    return false;
+}
+
+/* All jobs succeed, so only an outage since the last whole run explains a
+ * failure. */
+static bool may_have_failed(const struct cron_line *line, int64_t at)
+{
+    int64_t lost_at = 0, succeeded_at = 0;
+
+    EACH_ATTEMPT(run, line)
+    {
+        if (may_be_lost(run))
+            lost_at = MAX(lost_at, run->ended_at);
+        else if (run->started_at != NEVER && run->ended_at < at - CRON_MARGIN)
+            succeeded_at = MAX(succeeded_at, run->started_at);
+    }
+    return lost_at > succeeded_at;
+}
+
+/* The lease of a lost run may outlast the outage by its TTL. */
+static bool may_seem_running(const struct cron_line *line, int64_t at)
+{
+    return may_have_failed(line, at) && may_fail(at - CRON_TTL, at);
+}
+
+static bool has_cause(const struct cron_line *line, int problem, int64_t at)
+{
+    switch (problem) {
+    case HF_JOB_FAILED:
+    case HF_JOB_LOST:
+        return may_have_failed(line, at);
+    case HF_JOB_OVERDUE:
+        return is_overdue(line, at, POSSIBLY);
+    case HF_JOB_REMOVED:
+        return may_notice_absence(unlisted_at(line, POSSIBLY), at);
+    default:
+        return false;
+    }
+}
+
+static void check_job(const struct cron_line *line,
+                      const struct hf_job_info *job, int64_t at)
+{
+    const char *state = hf_job_state_names[job->state];
+
+    if (hf_job_is_problem(job->state)) {
+        if (!has_cause(line, job->state, at))
+            verdict_fail("alarm", "%s is %s at %.0f s: %s", line->key, state,
+                         seconds(at), job->why);
+    } else if (is_overdue(line, at, SURELY) && !may_seem_running(line, at)) {
+        verdict_fail("missed", "%s has missed a run, but is %s at %.0f s",
+                     line->key, state, seconds(at));
+    } else if (must_notice_absence(unlisted_at(line, SURELY), at)) {
+        verdict_fail("removed", "%s is in no crontab, but is %s at %.0f s",
+                     line->key, state, seconds(at));
+    }
+}
+
+void cron_check_jobs(const struct hf_jobs_out *jobs, int64_t at)
+{
+    /* The lines are in the order of their keys, like the answer. */
+    for (size_t i = 0; i < CRON_LINES; i++) {
+        const struct cron_line *line = &cron_plan.lines[i];
+
+        if (i == jobs->count || strcmp(jobs->items[i].last.key, line->key) != 0)
+            verdict_fail("unlisted", "%s is not among the jobs", line->key);
+        check_job(line, &jobs->items[i], at);
+    }
+}
+
+/* ---- the states of hosts ---- */
+
+/* A host that has no lines deletes its list. */
+static bool has_lines(size_t host, int64_t at)
+{
+    for (size_t i = 0; i < CRON_LINES; i++) {
+        if (host < cron_plan.lines[i].host_count &&
+            at < cron_plan.lines[i].removed_at)
+            return true;
+    }
+    return false;
+}
+
+static void check_host(size_t host, bool is_silent, int64_t at)
+{
+    if (is_silent && !may_notice_absence(last_sync(host, at, SURELY), at))
+        verdict_fail("alive", "%s is called silent at %.0f s", name_of(host),
+                     seconds(at));
+    if (!is_silent && must_notice_absence(last_sync(host, at, POSSIBLY), at))
+        verdict_fail("dead", "%s is not called silent at %.0f s", name_of(host),
+                     seconds(at));
+}
+
+void cron_check_hosts(const struct hf_cron_hosts_out *hosts, int64_t at)
+{
+    for (size_t host = 0; host < fleet.plan.host_count; host++) {
+        size_t i = 0;
+
+        while (i < hosts->count &&
+               strcmp(hosts->items[i].host, name_of(host)) != 0)
+            i++;
+        if (i < hosts->count)
+            check_host(host, hosts->items[i].is_silent, at);
+        else if (has_lines(host, at))
+            verdict_fail("unlisted", "%s is not among the hosts",
+                         name_of(host));
+    }
+}

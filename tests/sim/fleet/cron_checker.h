@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks the promises of holdfast-cron(7) against the plan (cron_plan.h) and
+ * what the simulated hosts have done. A request may fail only if the plan has a
+ * cause for that. Near each limit of time, both answers are accepted.
+ *
+ * The names of the checks, and when each fails:
+ *   twice: two hosts run a job for one scheduled time.
+ *   skipped: an attempt does not run its job, although no other run, freeze or
+ *     outage explains that.
+ *   refused: a request fails or a job is stopped, although there is no outage.
+ *   missed: a job is no problem, although a run is missing beyond the grace.
+ *   removed: a job is no problem, although no host has listed it for long.
+ *   alarm: a job has a problem for which there is no cause.
+ *   unlisted: an answer lacks a job or a host that has been listed.
+ *   dead: a host is not shown as silent, although it has sent nothing for long.
+ *   alive: a host is shown as silent too early.
+ */
+#ifndef TESTS_SIM_FLEET_CRON_CHECKER_H
+#define TESTS_SIM_FLEET_CRON_CHECKER_H
+
+#include "api/request.h"
+#include "tests/sim/fleet/cron_plan.h"
+
+/* This allows for wrong clocks, the arbiters' polls, and requests in flight. */
+#define CRON_MARGIN (10 * SECOND)
+
+/* One start of lockrun by cron. A time is NEVER until it has come. */
+struct cron_attempt {
+    const struct cron_line *line;
+    size_t host;
+    /* The last scheduled time when cron started it, by its host's clock. */
+    int64_t time;
+    int64_t asked_at;
+    int64_t started_at;
+    int64_t ended_at;
+    struct cron_attempt *earlier; /* of the same line */
+};
+
+/* Record an attempt that begins now. The checker owns it, and the caller sets
+ * asked_at and ended_at. */
+struct cron_attempt *cron_attempt_new(const struct cron_line *line,
+                                      size_t host);
+/* Report that the job starts. */
+void cron_check_start(struct cron_attempt *attempt);
+/* Report that something which began at `since` has just failed. */
+void cron_check_failure(int64_t since, const struct hf_error *error);
+/* Report the end of a CRON_SYNC with the crontab as it was at `sent_at`. */
+void cron_note_sync(size_t host, int64_t sent_at, bool is_done);
+
+/* Call these three CRON_MARGIN after the event, so that all that happened at
+ * about the same time is known. `at` is the time of the answer. */
+void cron_check_skip(const struct cron_attempt *attempt);
+void cron_check_jobs(const struct hf_jobs_out *jobs, int64_t at);
+void cron_check_hosts(const struct hf_cron_hosts_out *hosts, int64_t at);
+
+#endif
