@@ -39,6 +39,7 @@ unit_programs = \
 	tests/unit/test_lockrun_events \
 	tests/unit/test_lockrun_options \
 	tests/unit/test_lockrun_tree \
+	tests/unit/test_lockrun_unlocked \
 	tests/unit/test_lockrun_words \
 	tests/unit/test_net_http \
 	tests/unit/test_open \
@@ -129,6 +130,8 @@ tests_unit_test_deadline_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_BASE_LIBS)
 tests_unit_test_fail_open_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_API_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)
+tests_unit_test_lockrun_unlocked_LDADD = $(HF_UNIT_LIBS) obj/libhf_fsm.a \
+	src/client/libhf_client.a $(HF_API_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_duration_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_err_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_escape_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
