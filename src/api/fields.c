@@ -402,6 +402,7 @@ const struct hf_field hf_cron_job_fields[] = {
     HF_FIELD(struct hf_cron_job, delay_ms, I64, OPTIONAL),
     HF_FIELD(struct hf_cron_job, period_ms, I64, OPTIONAL),
     HF_FIELD(struct hf_cron_job, until_success, BOOL, OPTIONAL),
+    HF_FIELD(struct hf_cron_job, has_interval, BOOL, OPTIONAL),
     HF_FIELD_AS("listed_ms", struct hf_cron_job, since_ms, I64, OPTIONAL),
     HF_FIELD_END,
 };

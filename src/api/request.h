@@ -915,6 +915,7 @@ struct hf_cron_job {
     int64_t delay_ms;  /* how long a run may sleep and wait before it starts */
     int64_t period_ms; /* of --once-per, or 0 */
     bool until_success;
+    bool has_interval; /* The line has --expect-every. */
     /* Set by an arbiter: since when hosts have listed the job like this, in ms
      * since 1970. It is 0 if the sender may not lock the key. */
     int64_t since_ms;

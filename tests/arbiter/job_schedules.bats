@@ -55,6 +55,19 @@ teardown() { arbiter_teardown; }
     fires web2 "$line"
 }
 
+@test "a late start is known with --expect-every=off, but not if a conditional line has the key too" {
+    local call='lockrun --class=batch --key=k/k true'
+    printf '%s\n' "0 3 * * * root $call" "0 5 * * * root true && $call" >web2/etc/cron.d/plain
+    OPTIONS="$FLEET --expect-every=off"
+    has_crontab web2 "0 3 * * * root $line"
+    it_is 1 03:00
+    fires web1 "$line"
+    at web1 $call
+    it_is 1 05:00
+    exits 75 '' fires web2 "$line"
+    at web2 ./cron -c "true && $call; exit"
+}
+
 @test "the schedule file is written while no arbiter answers, and only its user may read it" {
     write_crontab web1 "0 3 * * * app $line"
     run at web1 timeout 3 lockctl cron sync --store=unix:/nowhere
@@ -124,8 +137,9 @@ teardown() { arbiter_teardown; }
 }
 
 @test "--expect-every overrides the schedule, and off ends both" {
+    OPTIONS="$FLEET --expect-every=25h"
     has_crontab web1 "0 * * * * root $line"
-    OPTIONS="$FLEET --expect-every=25h" fires web1 "$line"
+    fires web1 "$line"
     it_is 2 02:00
     syncs web1
     state_is report ok
@@ -136,6 +150,29 @@ teardown() { arbiter_teardown; }
     fires web1 "$line"
     it_is 9 00:00
     state_is report ok
+}
+
+@test "an interval that the line does not have hides no missed time, and is named" {
+    has_crontab web1 "0 3 * * * root $line" '0 23 * * * root true # job: other'
+    api web2 expected/shop/prod/report -X PUT -d '{"class":"batch","every_ms":34560000000}'
+    OPTIONS="$FLEET --expect-every=10m" fires web1 'true # job: other'
+    it_is 1 03:10
+    state_is report overdue
+    exits 1 'that its line no longer has' operator jobs --check other
+    operator forget other
+    syncs web1
+    operator jobs --check other
+}
+
+@test "a forged list ends no alarm, and cannot repeat a key" {
+    local job='{"key":"shop/prod/report","class":"batch","schedule":"0 3 * * *"}'
+    local list="\"user\":\"root\",\"parts\":1,\"zone\":\"0+600 $((monday / 60 + 185))+0\""
+    has_crontab web1 "0 3 * * * root $line"
+    it_is 1 03:10
+    for n in {1..20}; do exits 0 '{}' api web2 crontabs -X PUT -d "{\"host\":\"$n\",$list,\"cron_jobs\":[$job]}"; done
+    syncs web1
+    state_is report overdue
+    exits 0 'only once' api web2 crontabs -X PUT -d "{\"host\":\"a\",$list,\"cron_jobs\":[$job,$job]}"
 }
 
 @test "M08: a pause is silent, and its times are not due afterwards" {

@@ -50,11 +50,11 @@ END
 }
 
 @test "the crontab of version 0.10.0 gets a namespace and names" {
-    printf '%s\n' SHELL=/usr/bin/lockrun 'LOCKRUN_OPTIONS="--class=batch --skip"' '0 3 * * * root backup' \
+    printf '%s\n' '0 7 * * * root check' SHELL=/usr/bin/lockrun 'LOCKRUN_OPTIONS="--class=batch --skip"' '0 3 * * * root backup' \
         LOCKRUN_OPTIONS=--key=db '0 4 * * * root vacuum' | head -c -1 | convert
     grep -Fx 'LOCKRUN_OPTIONS="--class=batch --skip --namespace=shop/prod"' new
     names_are backup
-    [ "$(wc -l <new)" = 5 ]
+    [ "$(wc -l <new)" = 6 ]
 }
 
 @test "M09: names tell similar lines apart, and equal commands are one job" {
@@ -81,7 +81,7 @@ mysqldump -uroot -phush --password=hush --password hush -p hush shop
 PGPASSWORD=hush psql shop
 PASS=a/hush.sh psql
 PASS+=a/hush psql
-export PASS=hush; env PASS="a hush" php crawl.php key=hush Hush12
+export PASS=hush; env PASS="a hush" php crawl.php key=hush Hush12 me:HushHush
 curl -u me:hush https://me:hush@shop.example/cron/hush6 'https://shop.example/?hush'
 echo hush | psql
 bash -c 'PASS=hush psql'
@@ -99,8 +99,11 @@ END
 0 1 * * * job # job: two words
 0 1 * * * job $(printf '%0990d' 0)
 0 1 * * * cd /srv; echo begin; job || { echo failed; exit 1; }
+0 1 * * * nohup daemon &
+0 1 * * * worker
+0 1 * * * worker
 END
-    [ "$(grep -oP 'line \K\d+' warnings | sort | xargs)" = '1 2 3 4 5 6' ]
+    [ "$(grep -oP ': line \K\d+' warnings | sort -n | xargs)" = '1 2 3 4 5 6 8 10' ]
     grep -- --max-run warnings
 }
 

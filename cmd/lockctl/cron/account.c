@@ -28,7 +28,7 @@ static bool search(FILE *users, const char *name, struct account *account)
         snprintf(account->name, sizeof(account->name), "%s", name);
         snprintf(account->home, sizeof(account->home), "%s", user->pw_dir);
         if (!realpath(account->home, account->real_home))
-            memcpy(account->real_home, account->home, sizeof(account->home));
+            account->real_home[0] = '\0';
     }
     (void)fclose(users);
     return user != NULL;

@@ -16,7 +16,7 @@ struct account {
     uid_t uid;
     gid_t gid;
     char home[PATH_MAX];
-    char real_home[PATH_MAX]; /* without symbolic links, as a job sees it */
+    char real_home[PATH_MAX]; /* without symbolic links; "" if it is missing */
     struct account *next;     /* for the owner's use */
 };
 

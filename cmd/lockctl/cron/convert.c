@@ -70,6 +70,12 @@ static bool names_users(const struct crontab *crontab)
     return has_user;
 }
 
+/* A line above the first SHELL=lockrun is there on purpose. */
+static bool is_above_lockrun(const struct crontab_line *line)
+{
+    return line->crontab->lockrun_number > line->number;
+}
+
 /* Whether the line is to be below SHELL=lockrun. A call of lockrun that is
  * there already takes an inner lock. */
 static bool is_wrapped(const struct crontab_line *line)
@@ -78,6 +84,7 @@ static bool is_wrapped(const struct crontab_line *line)
     bool is_piped_into;
 
     return line->command && !crontab_is_at_reboot(line) &&
+           !is_above_lockrun(line) &&
            (line->settings.has_lockrun_as_shell ||
             !line_call_find(&scan, &is_piped_into));
 }
@@ -276,8 +283,29 @@ static void convert_variable(struct conversion *conversion,
     }
 }
 
+static bool runs_in_background(const char *command)
+{
+    struct shell_scan scan = {.rest = command};
+
+    while (shell_scan_next(&scan)) {
+        if (scan.kind == SHELL_SEPARATOR && shell_scan_is(&scan, "&"))
+            return true;
+    }
+    return false;
+}
+
 static void warn_about(const struct crontab_line *line)
 {
+    const struct crontab_line *first = first_equal(line);
+
+    if (first != line && strcmp(first->schedule, line->schedule) == 0)
+        lockctl_note("line %u equals line %u, so the two no longer run side by "
+                     "side; for that, give them different names",
+                     line->number, first->number);
+    if (runs_in_background(line->command))
+        lockctl_note("line %u: what it starts with & keeps the lock, and its "
+                     "failure is not noticed; see --leftover in lockrun(1)",
+                     line->number);
     if (!hf_schedule_digest(line->schedule))
         lockctl_note("line %u: its schedule is not understood, so it will not "
                      "be watched",

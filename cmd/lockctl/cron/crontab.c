@@ -126,7 +126,7 @@ bool crontab_has_bad_schedule(const struct crontab_line *line)
 {
     return line->command && !crontab_is_at_reboot(line) &&
            !hf_schedule_digest(line->schedule) &&
-           !strpbrk(line->schedule, "~#");
+           !strpbrk(line->schedule, "~#.;?");
 }
 
 /* One bad line makes Debian's cron ignore the whole file. */
@@ -176,6 +176,8 @@ bool crontab_parse(struct crontab *crontab)
             read_command(text, &line);
         }
         settings = line.settings;
+        if (settings.has_lockrun_as_shell && !crontab->lockrun_number)
+            crontab->lockrun_number = number;
         if (crontab->is_debian)
             check_for_debian(crontab, &line, rest != NULL);
         if (!HF_ARRAY_RESERVE(crontab->lines, crontab->count,

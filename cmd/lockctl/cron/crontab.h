@@ -66,6 +66,7 @@ struct crontab {
     /* Why cron runs none of its lines, or "". The caller may have found a
      * reason. */
     char why_ignored[96];
+    unsigned lockrun_number; /* of the first SHELL=lockrun, or 0 */
     struct crontab_line *lines;
     size_t count;
     size_t capacity;

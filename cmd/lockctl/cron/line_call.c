@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/words.h"
+#include "cmd/lockrun/options/job_key.h"
 #include "process/program.h"
 
 /* No cron takes a line that is nearly as long. */
@@ -112,18 +113,19 @@ static enum hf_err read_words(struct shell_scan *scan, struct line_call *to,
     return err;
 }
 
+/* `scan` is at the first call of lockrun in `command`. */
 static enum line_call_kind read_plain_call(const char *command,
+                                           struct shell_scan scan,
                                            struct line_call *to)
 {
     const struct lockrun_options *options = &to->call.options;
     struct shell_words *words = &to->call.words;
-    struct shell_scan scan = {.rest = command};
+    struct shell_scan start = {.rest = command};
     size_t literal_count;
     struct hf_opts opts;
     enum hf_err err;
 
-    if (!skip_to_lockrun(&scan, to->folder))
-        return unknown(to, "other commands come before lockrun");
+    to->is_conditional = !skip_to_lockrun(&start, to->folder);
     if (read_words(&scan, to, &literal_count))
         return LINE_CALL_UNKNOWN;
     err = options_read((int)words->count, words->words, &to->call.options,
@@ -147,6 +149,7 @@ enum line_call_kind line_call_read(const struct crontab_line *line,
     enum line_call_kind kind = LINE_CALL_KNOWN;
     bool is_piped_into;
 
+    to->is_conditional = false;
     to->call.words = (struct shell_words){.count = 0};
     if (strnlen(line->command, LINE_BYTES_MAX) +
                 strnlen(settings->options, LINE_BYTES_MAX) >=
@@ -156,7 +159,7 @@ enum line_call_kind line_call_read(const struct crontab_line *line,
         return unknown(to, "it is too long");
     if (!settings->has_lockrun_as_shell)
         kind = line_call_find(&scan, &is_piped_into)
-                   ? read_plain_call(line->command, to)
+                   ? read_plain_call(line->command, scan, to)
                    : LINE_CALL_NONE;
     else if (as_shell_parse(settings->options, line->command, &to->call,
                             &to->why))
@@ -167,5 +170,10 @@ enum line_call_kind line_call_read(const struct crontab_line *line,
         return LINE_CALL_NONE;
     if (!program_join(to->folder, options->command[0], to->program))
         return unknown(to, "it is too long");
+    if (to->is_conditional)
+        (void)unknown(to, "other commands come before lockrun");
+    else if (!*home && strcmp(to->folder, "/") == 0 &&
+             job_key_needs_folder(options))
+        return unknown(to, "its key depends on a home that does not exist");
     return kind;
 }

@@ -24,11 +24,14 @@ struct line_call {
     struct shell_call call;
     char folder[PATH_MAX];  /* lockrun's working directory */
     char program[PATH_MAX]; /* the command, made absolute */
-    struct hf_error why;    /* for UNKNOWN and REFUSED; it may quote the line */
+    /* For KNOWN: other commands come first, which may skip the call or change
+     * its key. `why` says so. */
+    bool is_conditional;
+    struct hf_error why; /* for UNKNOWN and REFUSED; it may quote the line */
 };
 
-/* Analyses a line that runs a command. `home` is the home of its user. Clear
- * to->call.words in any case. */
+/* Analyses a line that runs a command. `home` is the home, or "" if it is
+ * missing, of its user. Clear to->call.words in any case. */
 enum line_call_kind line_call_read(const struct crontab_line *line,
                                    const char *home, struct line_call *to);
 

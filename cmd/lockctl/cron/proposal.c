@@ -81,7 +81,8 @@ static bool is_plain(const char *text)
 {
     return consists_of(text, LOWER "_:.-") ||
            (consists_of(text, DIGITS) && strlen(text) <= 3) ||
-           (consists_of(text, LOWER UPPER "_:.") && strpbrk(text, ":."));
+           (consists_of(text, LOWER UPPER "_:.") &&
+            (strchr(text, '.') || strstr(text, "::")));
 }
 
 /* Whether the word is like SendDigest or atlas2008_refresh. A random token has

@@ -41,7 +41,7 @@ enum {
     /* The room for jobs in the record of a list, and what a job needs there
        besides its texts. */
     LIST_BYTES = HF_STORE_VALUE_BYTES_MAX - 2500,
-    JOB_BYTES = 130
+    JOB_BYTES = 150
 };
 
 struct sync {

@@ -122,7 +122,10 @@ static const char *why_unwatched(const struct search *search)
     const struct lockrun_options *options = &search->call.call.options;
     const struct crontab_line *line = search->line;
 
-    if (options->expect_every.is_given && !options->expect_every.span.ns)
+    if (search->call.is_conditional)
+        return search->call.why.text;
+    if (search->jobs->transport && options->expect_every.is_given &&
+        !options->expect_every.span.ns)
         return "--expect-every is off";
     if (strlen(line->schedule) >= HF_SCHEDULE_SIZE ||
         !hf_schedule_digest(line->schedule))
@@ -162,6 +165,7 @@ static enum hf_err describe_job(const struct search *search,
                                               : class->once_per_ms,
                          0),
         .until_success = options->is_until_success,
+        .has_interval = options->expect_every.is_given,
         .since_ms = MAX(search->line->crontab->changed_ms, 1),
     };
     memcpy(job->class_name, class->name, sizeof(job->class_name));
@@ -222,6 +226,7 @@ static void merge_schedules(const struct search *search,
     }
     job->delay_ms = MAX(job->delay_ms, added->delay_ms);
     job->period_ms = MAX(job->period_ms, added->period_ms);
+    job->has_interval |= added->has_interval;
     job->since_ms = MAX(job->since_ms, added->since_ms);
 }
 
@@ -274,6 +279,11 @@ static enum hf_err add_job(struct search *search, const struct hf_cron_job *job,
     return HF_ERR_OK;
 }
 
+static bool is_scheduled(const struct search *search)
+{
+    return !search->call.is_conditional && !crontab_is_at_reboot(search->line);
+}
+
 static enum hf_err add_known_call(struct search *search, struct hf_error *error)
 {
     struct hf_cron_job job;
@@ -288,7 +298,13 @@ static enum hf_err add_known_call(struct search *search, struct hf_error *error)
                 "it has another store or other settings than this host");
         return HF_ERR_OK;
     }
-    search->jobs->uses_store = true;
+    /* Such a line is not listed. But the schedule of another line with its key
+     * must not make it a late start. */
+    if (!is_scheduled(search) && search->jobs->transport) {
+        report_unwatched(search, why_unwatched(search));
+        return HF_ERR_OK;
+    }
+    search->jobs->uses_store |= is_scheduled(search);
     err = find_class(search, error);
     if (!err)
         err = describe_job(search, &job, error);
@@ -329,7 +345,7 @@ static enum hf_err add_line(struct search *search, struct hf_error *error)
         report_unwatched(search, search->call.why.text);
     else if (kind == LINE_CALL_REFUSED)
         report_refusal(search, search->call.why.text);
-    else if (kind == LINE_CALL_KNOWN && !crontab_is_at_reboot(line))
+    else if (kind == LINE_CALL_KNOWN)
         err = add_known_call(search, error);
     shell_words_clear(&search->call.call.words);
     return err;

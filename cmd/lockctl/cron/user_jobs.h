@@ -33,7 +33,8 @@ struct user_jobs {
     uid_t uid;
     struct hf_sys *sys;
     /* The open store, for the rules of classes. If it is NULL, only lines with
-     * a built-in class become jobs. */
+     * a built-in class become jobs, and the schedules are those for late
+     * starts. */
     struct hf_transport *transport;
     const char *store;      /* as --store or HOLDFAST_STORE names it, or NULL */
     cron_report_fn *report; /* or NULL */

@@ -186,6 +186,7 @@ static bool add_listings(struct hf_cron_index *index,
             .period_ms = job->period_ms,
             .since_ms = job->since_ms,
             .until_success = job->until_success,
+            .has_interval = job->has_interval,
         };
         listing->key = hf_pack_text(&room, job->key);
         listing->schedule = hf_pack_text(&room, job->schedule);

@@ -36,6 +36,7 @@ struct hf_cron_listing {
     int64_t period_ms;
     int64_t since_ms;
     bool until_success;
+    bool has_interval;
     /* The last argument and result of hf_schedule_next, because every poll asks
      * the same until the job runs. */
     int64_t cached_after_ms;

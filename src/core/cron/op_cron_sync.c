@@ -18,7 +18,8 @@
 
 enum { READ_REVISION, WRITE_LIST, READ_JOB, WRITE_JOB };
 /* Hosts that were cloned with their certificate share an identity. */
-enum { IDENTITY_LISTS_MAX = 4096, RETRIES_MAX = 6 };
+enum { IDENTITY_LISTS_MAX = 4096, IDENTITY_LISTINGS_MAX = 100000 };
+enum { RETRIES_MAX = 6 };
 
 static int64_t now_ms(const struct hf_op *op)
 {
@@ -49,6 +50,17 @@ static void make_paths(struct hf_op *op)
                  part);
 }
 
+static bool repeats_a_key(const struct hf_cron_list *list)
+{
+    for (size_t i = 0; i < list->job_count; i++) {
+        for (size_t j = 0; j < i; j++) {
+            if (strcmp(list->jobs[i].key, list->jobs[j].key) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 static void start(struct hf_op *op)
 {
     const struct hf_caller *caller = &op->request->caller;
@@ -59,6 +71,8 @@ static void start(struct hf_op *op)
         hf_op_fail(op, HF_ERR_USAGE, "only an arbiter keeps lists of jobs");
     } else if (mistake) {
         hf_op_fail(op, HF_ERR_USAGE, "%s", mistake);
+    } else if (repeats_a_key(list)) {
+        hf_op_fail(op, HF_ERR_USAGE, "a list may have each key only once");
     } else if (is_on_socket(caller) && !caller->sees_all &&
                caller->uid != list->uid) {
         hf_op_fail(op, HF_ERR_DENIED,
@@ -74,20 +88,41 @@ static void start(struct hf_op *op)
 
 /* ---- the list ------------------------------------------------------------ */
 
+static const struct hf_cron_entry *previous_list(const struct hf_op *op)
+{
+    return hf_cron_index_find(&op->core->jobs.cron,
+                              op->u.cron_sync.paths[op->request->in.cron.part]);
+}
+
+static bool is_equal(const struct hf_op *op,
+                     const struct hf_cron_listing *listing, uint64_t digest,
+                     int64_t offset)
+{
+    return listing->digest == digest &&
+           listing->since_ms <= now_ms(op) + HF_CLOCK_TOLERANCE_MS &&
+           hf_zone_span_at(&listing->list->zone, now_ms(op))->offset == offset;
+}
+
 /* Return since when any host has listed the job like this. So an alarm outlasts
  * the replacement of all hosts. */
 static int64_t listed_since(const struct hf_op *op,
                             const struct hf_cron_job *job, int64_t offset)
 {
     uint64_t digest = hf_cron_job_digest(job, op->request->in.cron.user);
-    const struct hf_cron_listing *other =
-        hf_cron_index_listings(&op->core->jobs.cron, job->key);
+    const struct hf_cron_entry *previous = previous_list(op);
+    const struct hf_cron_listing *other;
 
-    /* Equal listings have inherited the same time, so the first one will do. */
-    for (; other; other = other->next) {
-        if (other->digest == digest && other->since_ms <= now_ms(op) &&
-            hf_zone_span_at(&other->list->zone, now_ms(op))->offset == offset)
+    for (size_t i = 0; previous && i < previous->count; i++) {
+        other = &previous->listings[i];
+        if (is_equal(op, other, digest, offset) &&
+            strcmp(other->key, job->key) == 0)
             return other->since_ms;
+    }
+    /* The oldest listing decides, and a newcomer must not become that. */
+    for (other = hf_cron_index_listings(&op->core->jobs.cron, job->key); other;
+         other = other->next) {
+        if (is_equal(op, other, digest, offset))
+            return other->since_ms + 1;
     }
     return now_ms(op);
 }
@@ -118,17 +153,24 @@ static void check_jobs(const struct hf_op *op, struct hf_cron_list *list)
             "with lockctl forget, or raise the arbiter's --identity-records");
 }
 
-static bool has_room_for_list(const struct hf_op *op, const char *path)
+static bool has_room_for_list(const struct hf_op *op)
 {
     const struct hf_cron_index *index = &op->core->jobs.cron;
-    size_t count = 0;
+    const struct hf_cron_entry *previous = previous_list(op);
+    size_t lists = 1, listings = op->request->in.cron.job_count;
 
-    if (hf_cron_index_find(index, path))
+    if (previous && listings <= previous->count)
         return true;
-    for (size_t i = 0; i < index->count; i++)
-        count += strcmp(index->entries[i]->record.identity,
-                        op->request->caller.identity) == 0;
-    return count < IDENTITY_LISTS_MAX;
+    for (size_t i = 0; i < index->count; i++) {
+        const struct hf_cron_entry *other = index->entries[i];
+
+        if (other != previous &&
+            strcmp(other->record.identity, op->request->caller.identity) == 0) {
+            lists++;
+            listings += other->count;
+        }
+    }
+    return lists <= IDENTITY_LISTS_MAX && listings <= IDENTITY_LISTINGS_MAX;
 }
 
 /* Add the put of the list to the transaction. Returns false if the operation
@@ -143,11 +185,11 @@ static bool put_list(struct hf_op *op)
 
     snprintf(record.identity, sizeof(record.identity), "%s",
              op->request->caller.identity);
-    if (!has_room_for_list(op, path)) {
+    if (!has_room_for_list(op)) {
         hf_op_fail(op, HF_ERR_QUOTA,
-                   "%s has %d lists of jobs already; enroll each host under "
-                   "its own name",
-                   record.identity, IDENTITY_LISTS_MAX);
+                   "%s may have %d lists with %d jobs in all; enroll each host "
+                   "under its own name",
+                   record.identity, IDENTITY_LISTS_MAX, IDENTITY_LISTINGS_MAX);
         return false;
     }
     check_jobs(op, &record.list);

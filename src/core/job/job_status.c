@@ -84,8 +84,6 @@ static bool precedes(const struct hf_cron_listing *a,
         return is_silent(b);
     if (a->since_ms != b->since_ms)
         return a->since_ms < b->since_ms;
-    if (a->delay_ms != b->delay_ms)
-        return a->delay_ms < b->delay_ms;
     return strcmp(a->list->path, b->list->path) < 0;
 }
 
@@ -225,16 +223,26 @@ static enum hf_job_state state_of(const struct hf_job_situation *situation,
     return is_ok ? HF_JOB_OK : HF_JOB_NEW;
 }
 
+/* An interval replaces the schedule only while the line has it. Nor does a
+ * schedule replace an interval, so that neither an EXPECT nor a list ends an
+ * alarm. */
+static void check_overdue(const struct hf_job_situation *situation,
+                          struct hf_job_status *status)
+{
+    if (status->listing &&
+        !(status->listing->has_interval && situation->facts.due.every_ms))
+        find_missed_time(situation, status);
+    status->is_overdue |= has_missed_interval(situation);
+}
+
 struct hf_job_status hf_job_status_of(const struct hf_job_situation *situation)
 {
     struct hf_job_status status = {.cost = 1};
 
     if (situation->facts.listed_ms)
         choose_listings(situation, &status);
-    if (!situation->freeze && situation->facts.due.every_ms)
-        status.is_overdue = has_missed_interval(situation);
-    else if (!situation->freeze && status.listing)
-        find_missed_time(situation, &status);
+    if (!situation->freeze)
+        check_overdue(situation, &status);
     status.state = state_of(situation, &status);
     return status;
 }
@@ -283,7 +291,7 @@ static void explain(struct hf_job_info *to, int64_t now_ms)
                     "the clocks");
         return;
     }
-    if (due->every_ms && due->is_overdue && due->age_ms > 0)
+    if (due->is_overdue && due->age_ms > 0)
         add_why(to, "overdue, no success for %s (expected every %s); ",
                 hf_age_print(due->age_ms).text,
                 hf_age_print(due->every_ms).text);
@@ -347,6 +355,12 @@ static void explain_state(struct hf_job_info *to,
         add_why(to, "its record cannot be read; lockctl forget replaces it");
     } else if (to->state == HF_JOB_OVERDUE && status->missed_ms) {
         explain_missed_time(to, status, now_ms);
+    } else if (to->state == HF_JOB_OVERDUE && to->schedule[0] &&
+               !status->listing->has_interval) {
+        add_why(to,
+                "overdue, by an --expect-every of %s that its line no longer "
+                "has; after lockctl forget, only its schedule counts",
+                hf_age_print(to->due.every_ms).text);
     } else if (to->state == HF_JOB_REMOVED) {
         add_why(to, "removed, no host has its line any more; put the line "
                     "back, or retire the job with lockctl forget");
@@ -388,7 +402,6 @@ void hf_job_describe(const struct hf_job *job,
     memcpy(to->last.key, job->last.key, sizeof(to->last.key));
     if (to->last.who.since_wall_ms && !to->last.result.ending)
         to->cause = (struct hf_cause){HF_CAUSE_LOST};
-    to->due.is_overdue = status.is_overdue;
     if (status.listing) {
         int64_t next_ms = next_run(situation, &status, now_ms);
 
@@ -397,6 +410,7 @@ void hf_job_describe(const struct hf_job *job,
         to->next_ms = next_ms == HF_SCHEDULE_NEVER ? 0 : next_ms;
     }
     explain_state(to, situation, &status);
+    to->due.is_overdue = status.is_overdue;
 }
 
 bool hf_lease_is_dead(const struct hf_store_request *shown)
