@@ -87,7 +87,7 @@ static enum hf_err answer(const struct scenario *scenario,
         request->out.rules = rules_of(!scenario->is_closed);
         return scenario->describe;
     case HF_REQUEST_SESSION_OPEN:
-        strcpy(request->session.id, "s");
+        memcpy(request->session.id, "s", 2);
         request->out.open.state_fd = -1;
         request->out.open.ttl_ms = TTL_MS;
         return HF_ERR_OK;
