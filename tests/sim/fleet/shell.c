@@ -232,12 +232,14 @@ static void report_unlocked(struct process *process)
 static void write_state(struct process *process)
 {
     struct run *run = process->run;
+    struct hf_time kill_at =
+        hf_deadline_kill_at(hf_session_deadline(process->fsm.session));
 
-    if (run->is_unlocked || world.now >= process->job_ends_at)
+    /* machine_when would move a deadline that has passed to the present. */
+    if (run->is_unlocked || world.now >= process->job_ends_at ||
+        hf_time_reached(kill_at, process->fsm.now))
         return;
-    run->deadline = machine_when(
-        process->machine,
-        hf_deadline_kill_at(hf_session_deadline(process->fsm.session)));
+    run->deadline = machine_when(process->machine, kill_at);
     promise_made_to(run);
 }
 
