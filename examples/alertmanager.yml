@@ -10,5 +10,11 @@ route:
 
 receivers:
 - name: operators
-  webhook_configs:
-  - url: https://hooks.example.org/holdfast
+  # Mattermost takes this format too.
+  slack_configs:
+  - api_url: https://hooks.example.org/holdfast
+    send_resolved: true
+    text: |-
+      {{ range .Alerts }}{{ .Status }} {{ .Labels.alertname }} {{ or .Labels.key .Labels.check }}
+      {{ .Annotations.summary }}
+      {{ end }}

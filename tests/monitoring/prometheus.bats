@@ -23,7 +23,7 @@ setup() {
     start_monitoring
 }
 teardown() {
-    tail -n 5 received monitoring.log || :
+    tail -n 5 posted monitoring.log || :
     etcd_teardown
 }
 
@@ -37,7 +37,7 @@ start_monitoring() {
     sed -E "s/(group_wait|group_interval):.*/\1: 1s/; s|https://.*|http://127.0.0.1:$webhook|" \
         "$HF_SRC/examples/alertmanager.yml" >alertmanager.yml
     {
-        "$BATS_TEST_DIRNAME/webhook" "$webhook" >received &
+        "$HF_SRC/tests/lib/webhook" 127.0.0.1 "$webhook" . &
         pids+=("$!")
         prometheus-alertmanager --config.file=alertmanager.yml --storage.path=manager \
             --web.listen-address="$manager" --cluster.listen-address= &
@@ -69,15 +69,15 @@ is_true() {
 
 # was_sent_once ALERT SUBJECT: wait until the alert is resolved. It must have fired once.
 was_sent_once() {
-    within 120 grep -x "resolved $1 $2" received
-    [ "$(grep -cx "firing $1 $2" received)" = 1 ]
+    within 120 grep -x "resolved $1 $2" posted
+    [ "$(grep -cx "firing $1 $2" posted)" = 1 ]
 }
 
 @test "a check that warns on three arbiters reaches the webhook once" {
     exits 77 '' on prometheus lockrun --key=t/n/k -- true
     within 60 is_true 'max(holdfast_check) == 0'
     rm {1,2,3}.state/snapshot.stamp
-    within 120 grep -x 'firing HoldfastCheckWarns snapshot' received
+    within 120 grep -x 'firing HoldfastCheckWarns snapshot' posted
     within 60 is_true 'sum(holdfast_check{check="snapshot"}) == 3'
     exits 1 'never saved a snapshot' on web1 lockctl doctor
     touch {1,2,3}.state/snapshot.stamp
@@ -88,7 +88,7 @@ was_sent_once() {
 
 @test "a failed cron job on a host without mail reaches the webhook once, although three arbiters report it" {
     start_cron 'test -e repaired'
-    within 120 grep -x 'firing HoldfastJobFailed shop/db/backup' received
+    within 120 grep -x 'firing HoldfastJobFailed shop/db/backup' posted
     within 60 is_true 'count(count by (instance) ({key="shop/db/backup",instance!=""})) == 3'
     touch repaired
     start_cron 'test -e repaired'
