@@ -21,6 +21,7 @@ nobase_dist_doc_DATA = \
 	examples/holdfast-arbiter.service \
 	examples/holdfast-audit.service \
 	examples/holdfast-etcd.service \
+	examples/holdfast-notify.service \
 	examples/holdfast-renew.service \
 	examples/holdfast-renew.timer \
 	examples/holdfast-snapshot.service \

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/request.h"
 #include "arbiter/config/access_file.h"
 #include "arbiter/config/config_map.h"
 #include "arbiter/config/persons.h"
@@ -21,7 +22,7 @@ enum { LIST_BYTES_MAX = 4096 };
  * that is too long. */
 enum { FILE_ROOM = HF_YAML_BYTES_MAX + 2 };
 
-enum kind { TEXT, LIST, NUMBER, PERSONS, READERS };
+enum kind { TEXT, LIST, NUMBER, PERSONS, READERS, WEBHOOK };
 
 /* Describes one setting. The path "tls.key" means the entry `key` in the
  * mapping `tls`. */
@@ -58,6 +59,7 @@ static const struct setting settings[] = {
     {.path = "classes", .offset = AT(classes)},
     {.path = "persons", .kind = PERSONS},
     {.path = "readers", .kind = READERS},
+    {.path = "notify", .kind = WEBHOOK, .offset = AT(webhook)},
     {.path = "tls.certificate", .offset = AT(certificate)},
     {.path = "tls.key", .offset = AT(key)},
     {.path = "tls.client_ca", .offset = AT(client_ca)},
@@ -140,6 +142,26 @@ static enum hf_err read_number(const struct arbiter_config *config,
     return HF_ERR_OK;
 }
 
+/* The address is a secret, so the error does not quote it. */
+static enum hf_err read_webhook(const struct arbiter_config *config,
+                                const struct hf_yaml_node *node,
+                                const char **to, struct hf_error *error)
+{
+    bool is_url = hf_begins_with(node->text, "https://") ||
+                  hf_begins_with(node->text, "http://");
+
+    if (strcmp(node->text, "off") == 0)
+        *to = "";
+    else if (is_url && node->size < HF_WEBHOOK_SIZE)
+        *to = node->text;
+    else
+        return hf_yaml_error(&config->yaml, node->mark, error,
+                             "notify takes \"off\", or an address of up to %d "
+                             "bytes that begins with https:// or http://",
+                             HF_WEBHOOK_SIZE - 1);
+    return HF_ERR_OK;
+}
+
 /* Check the value of one setting, and store it in `options`. A value from the
  * command line is not overwritten, but the file's value is still checked. */
 static enum hf_err read_setting(struct arbiter_config *config,
@@ -164,6 +186,8 @@ static enum hf_err read_setting(struct arbiter_config *config,
     if (setting->kind != LIST && node->kind != HF_YAML_SCALAR)
         return hf_yaml_error(&config->yaml, node->mark, error,
                              "%s takes one value", setting->path);
+    if (setting->kind == WEBHOOK)
+        return read_webhook(config, node, &options->webhook, error);
     if (setting->kind == NUMBER) {
         err = read_number(config, setting, node, &number, error);
         if (!err && !((struct hf_opt_number *)(void *)at)->is_given)

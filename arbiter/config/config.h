@@ -39,6 +39,8 @@ struct arbiter_options {
     const char *etcd_password_file;
     const struct hf_yaml_node *persons; /* set only in the file; may be NULL */
     const struct hf_yaml_node *readers; /* set only in the file; may be NULL */
+    /* The setting "notify": a URL, "" for "off", or NULL if it is missing. */
+    const char *webhook;
     /* What this arbiter's own settings say. The policy overrides it; see
      * policy_access. */
     struct arbiter_access *access;

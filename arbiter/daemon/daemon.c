@@ -153,6 +153,9 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
 
         to->omits_persons = !settings.persons;
         to->omits_readers = !settings.readers;
+        to->omits_notify = !settings.webhook;
+        snprintf(to->webhook, sizeof(to->webhook), "%s",
+                 settings.webhook ? settings.webhook : "");
         to->access = config.access;
         config.access.issuers = NULL;
         if (!policy_document_fill(to, &classes.known, members, member_count) ||

@@ -13,6 +13,7 @@ enum {
     /* etcd keeps old revisions for five minutes, so a trail that lags by more
      * than that loses changes. The alert takes three of them. */
     TRAIL_LATE_S = 60,
+    NOTIFIER_SILENT_S = 120,
     JOB_POLL_FAILURES_MAX = 5
 };
 
@@ -224,6 +225,26 @@ static void check_limits(const struct arbiter_node *node,
                   near ? near : "no limit was near");
 }
 
+static void check_notifier(const struct arbiter_node *node,
+                           struct hf_health *health)
+{
+    const struct notifier_report *report = policy_notifier(node->policy);
+    bool is_silent = hf_time_reached(
+        hf_time_add(report->at, hf_span_ms(NOTIFIER_SILENT_S * 1000)),
+        node->context.now);
+
+    if (report->undelivered[0])
+        hf_health_add(health, "notify", "", HF_CHECK_WARNING,
+                      "it is being retried; try lockctl notify --test there",
+                      "a message was not delivered: %s", report->undelivered);
+    else if (policy_current(node->policy)->webhook[0])
+        hf_health_add(health, "notify", "",
+                      is_silent ? HF_CHECK_WARNING : HF_CHECK_OK,
+                      "see systemctl status holdfast-notify there", "%s",
+                      is_silent ? "lockctl notify is not running on this server"
+                                : "no message has failed");
+}
+
 static void add_etcd_servers(const struct shard *shard,
                              struct hf_health *health)
 {
@@ -270,6 +291,7 @@ enum hf_err checks_run(const struct arbiter_node *node,
     if (has_majorities)
         check_load(node, health);
     check_limits(node, health);
+    check_notifier(node, health);
     platform->ops->run_checks(platform, health);
     return health->is_incomplete ? HF_ERR_NOMEM : HF_ERR_OK;
 }

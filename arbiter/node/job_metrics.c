@@ -40,15 +40,6 @@ void job_metrics_print_hosts(const struct shard_list *shards, struct hf_buf *to)
             jobs->silent_hosts, jobs->failing_hosts);
 }
 
-static bool is_reserved(const struct hf_core_classes *classes, const char *key)
-{
-    for (size_t i = 0; i < classes->count; i++) {
-        if (hf_names_match(classes->list[i]->reserves, key))
-            return true;
-    }
-    return false;
-}
-
 /* A client chooses the value, and one bad label would fail the scrape. */
 static void print_label(const char *name, const char *value, struct hf_buf *to)
 {
@@ -69,9 +60,9 @@ static void print_labels(const struct hf_core_classes *classes,
 {
     const char *state = hf_job_state_names[job->state];
 
-    if (is_reserved(classes, job->last.key)) {
-        (void)hf_buf_printf(to, "key=\"reserved-%016" PRIx64 "\",state=\"%s\"",
-                            job->alias, state);
+    if (hf_core_is_reserved(classes, job->last.key)) {
+        (void)hf_buf_printf(to, "key=\"reserved-%s\",state=\"%s\"", job->alias,
+                            state);
         return;
     }
     (void)hf_buf_printf(to, "key=\"%s\",state=\"%s\"", job->last.key, state);

@@ -161,6 +161,9 @@ static enum hf_err check_lock(const struct announcement *announcement,
     const struct hf_class *after =
         policy_document_class(announcement->new_policy, name);
 
+    /* The notifier never releases its lock, whose key no class determines. */
+    if (strcmp(info->key, HF_NOTIFY_KEY) == 0)
+        return HF_ERR_OK;
     if (before && !after)
         return hf_error_set(error, HF_ERR_BUSY,
                             "class %s would be removed while %s is in use; "

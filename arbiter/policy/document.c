@@ -47,6 +47,7 @@ const struct hf_field policy_document_fields[] = {
     ACCESS(proxies, TEXT),
     HF_FIELD_LIST_AS("issuers", struct policy_document, access.issuers,
                      access.issuer_count, OPTIONAL, arbiter_issuer_fields),
+    HF_FIELD(struct policy_document, webhook, TEXT, OPTIONAL),
     LIST(members, member_count, member_fields),
     LIST(revocations, revocation_count, revocation_fields),
     HF_FIELD(struct policy_document, ttl_max_ms, I64, OPTIONAL),
@@ -238,6 +239,16 @@ static bool compare_issuer(const struct arbiter_issuer *before,
     return true;
 }
 
+/* The changes go into the trail, which hosts can read. So they say nothing
+ * about the address. */
+static bool compare_webhook(const char *before, const char *after,
+                            struct hf_policy_out *to)
+{
+    return strcmp(before, after) == 0 ||
+           compare_setting("notify", "", *before ? "(an address)" : "",
+                           *after ? "(a new address)" : "", to);
+}
+
 static const char *source_of(const struct arbiter_access *access)
 {
     return arbiter_access_is_set(access) ? "the policy" : "each arbiter.yaml";
@@ -307,7 +318,8 @@ bool policy_document_compare(const struct policy_document *before,
         is_complete = compare_member(after->members[i].identity,
                                      member_in(before, &after->members[i]),
                                      &after->members[i], to);
-    return is_complete && compare_access(&before->access, &after->access, to);
+    return is_complete && compare_access(&before->access, &after->access, to) &&
+           compare_webhook(before->webhook, after->webhook, to);
 }
 
 static enum hf_err refuse_omission(const char *setting, const char *empty,
@@ -333,6 +345,8 @@ policy_document_check_complete(const struct policy_document *current,
         return refuse_omission("kubernetes", "{}", error);
     if (current->access.proxies[0] && !next->access.has_proxies)
         return refuse_omission("proxies", "[]", error);
+    if (current->webhook[0] && next->omits_notify)
+        return refuse_omission("notify", "off", error);
     for (size_t i = 0; i < current->member_count; i++) {
         if (current->members[i].person[0] && next->omits_persons)
             return refuse_omission("persons", "{}", error);

@@ -40,6 +40,9 @@ struct policy_document {
     /* The document was read from files that lack this setting. Not saved. */
     bool omits_persons;
     bool omits_readers;
+    bool omits_notify;
+    /* The setting "notify", or "". It is a secret. */
+    char webhook[HF_WEBHOOK_SIZE];
     struct arbiter_access access;
     /* Release 0.10.0 stored a second copy of the revocations (revocations.h)
      * here. policy_document_decode accepts that copy, and discards it. */

@@ -61,6 +61,7 @@ struct policy {
      * POLICY_APPLY request; see policy_reload. */
     struct hf_request reload;
     bool wants_reload;
+    struct notifier_report notifier;
 
     /* The stage of the current round. A round reads the head record, reads the
      * new revocations and all parts if the head has changed, and may then write
@@ -428,6 +429,7 @@ enum hf_err policy_open(const struct arbiter_context *context,
     policy->file = files->state;
     policy->revocations_file = files->revocations;
     policy->revocations = revocations_new(context);
+    policy->notifier.at = context->now;
     policy->head_hash = HEAD_UNREAD;
     policy->classes.known.list = policy->classes.list;
     hf_buf_init(&policy->text, POLICY_BYTES_MAX);
@@ -1055,9 +1057,33 @@ static enum hf_err handle_revoke(struct policy *policy,
     return HF_ERR_OK;
 }
 
+/* This needs no store, so that the notifier can report the loss of the store.
+ */
+static void answer_notifier(struct policy *policy, struct hf_request *request)
+{
+    const struct hf_notifier_in *in = &request->in.notifier;
+
+    if (!in->is_test) {
+        policy->notifier.at = policy->context->now;
+        memcpy(policy->notifier.undelivered, in->undelivered, HF_NOTE_SIZE);
+    }
+    memcpy(request->out.webhook, policy->current.webhook, HF_WEBHOOK_SIZE);
+    request->answer = HF_ANSWER_DONE;
+    hf_request_push(&policy->answered, request);
+}
+
+const struct notifier_report *policy_notifier(const struct policy *policy)
+{
+    return &policy->notifier;
+}
+
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard)
 {
+    if (request->kind == HF_REQUEST_NOTIFIER) {
+        answer_notifier(policy, request);
+        return true;
+    }
     if (request->kind == HF_REQUEST_REVOKE &&
         (handle_revoke(policy, request) || request->in.policy.dry_run)) {
         request->answer =

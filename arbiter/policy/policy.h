@@ -96,16 +96,24 @@ bool policy_must_wait(struct policy *policy,
 /* Return whether any identity has been revoked since the last call. */
 bool policy_take_new_revocations(struct policy *policy);
 
+/* What `lockctl notify` on this server said when it last asked for the webhook.
+ */
+struct notifier_report {
+    struct hf_time at; /* the start of the arbiter, if it has never asked */
+    char undelivered[HF_NOTE_SIZE]; /* as in struct hf_notifier_in */
+};
+const struct notifier_report *policy_notifier(const struct policy *policy);
+
 /*
  * If this module has to handle the request, take the request over and return
  * true; policy_next_done later returns the request. Otherwise return false.
  * `shard` is the store to which the request was routed.
  *
- * The module handles POLICY_APPLY and REVOKE. On etcd it also takes an
- * EPOCH_ADVANCE, which is needed, for example, to put a new or restored cluster
- * into service. It does so if `shard` holds the policy or if there is no policy
- * yet. The EPOCH_ADVANCE is only delayed, until a round has tried to bring the
- * stored policy up to date.
+ * The module handles POLICY_APPLY, REVOKE and NOTIFIER. On etcd it also takes
+ * an EPOCH_ADVANCE, which is needed, for example, to put a new or restored
+ * cluster into service. It does so if `shard` holds the policy or if there is
+ * no policy yet. The EPOCH_ADVANCE is only delayed, until a round has tried to
+ * bring the stored policy up to date.
  */
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard);

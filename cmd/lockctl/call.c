@@ -6,6 +6,7 @@
 #include "cmd/lockctl/call.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -110,6 +111,24 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
         check_local_processes(request);
     print_store_notices(ctl);
     return err;
+}
+
+void lockctl_await_http(struct lockctl *ctl, struct hf_http_client *http,
+                        struct hf_http_call *call, struct hf_time until)
+{
+    struct hf_sys *sys = &ctl->sys;
+
+    while (call->conn && !hf_time_reached(until, sys->steady(sys))) {
+        struct pollfd ready = {.fd = http->fd, .events = POLLIN};
+
+        hf_sys_poll(sys, &ready, 1, hf_time_min(until, http->wake_at));
+        http->ops->run(http, sys->steady(sys));
+    }
+    if (call->conn) {
+        http->ops->cancel(http, call);
+        (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE,
+                           "no answer in time");
+    }
 }
 
 void lockctl_begin_json(struct lockctl *ctl, struct hf_json *json)

@@ -6,6 +6,7 @@
 #ifndef LOCKCTL_CALL_H
 #define LOCKCTL_CALL_H
 
+#include "client/remote/http.h"
 #include "cmd/lockctl/lockctl.h"
 
 /*
@@ -39,6 +40,11 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
 /* Directs the request to the cluster that --cluster names, if any. This is
  * needed only for requests that do not go through lockctl_call. */
 void lockctl_address(const struct lockctl *ctl, struct hf_request *request);
+
+/* Waits for a submitted call, such as one for /health. At `until` it is
+ * cancelled, and gets the error UNAVAILABLE. */
+void lockctl_await_http(struct lockctl *ctl, struct hf_http_client *http,
+                        struct hf_http_call *call, struct hf_time until);
 
 /* Begins the output as a JSON object, with the member "store". The store must
  * be open. */

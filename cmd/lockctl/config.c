@@ -102,6 +102,7 @@ static void add_all(struct lockctl *ctl, struct settings *to,
     add_file_setting(to, "output_on_failure", config->output_on_failure,
                      "false");
     add_file_setting(to, "log", config->log, "none");
+    add_file_setting(to, "notify_command", config->notify_command, "");
 }
 
 int lockctl_config(struct lockctl *ctl)

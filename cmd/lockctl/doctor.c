@@ -5,7 +5,6 @@
  * is set up well, whether it reaches each arbiter, and whether the arbiters
  * agree.
  */
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,19 +106,8 @@ static void fetch_pages(struct doctor *doctor)
         hf_buf_init(&calls[i].answer, ANSWER_MAX);
         http->ops->submit(http, &calls[i], sys->steady(sys));
     }
-    for (size_t i = 0; i < count; i++) {
-        while (calls[i].conn && !hf_time_reached(until, sys->steady(sys))) {
-            struct pollfd ready = {.fd = http->fd, .events = POLLIN};
-
-            hf_sys_poll(sys, &ready, 1, hf_time_min(until, http->wake_at));
-            http->ops->run(http, sys->steady(sys));
-        }
-        if (calls[i].conn) {
-            http->ops->cancel(http, &calls[i]);
-            (void)hf_error_set(&calls[i].error, HF_ERR_UNAVAILABLE,
-                               "no answer in time");
-        }
-    }
+    for (size_t i = 0; i < count; i++)
+        lockctl_await_http(doctor->ctl, http, &calls[i], until);
 }
 
 /* Finds the first line of the metric holdfast_NAME in `metrics`. Returns the

@@ -372,6 +372,14 @@ static const struct hf_opt jobs_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt notify_options[] = {
+    OPT(is_test, FLAG, .names = "test",
+        .summary = "Send a test message, and exit.",
+        .help = "Send a test message, and exit. The status is 69 if it was "
+                "not delivered.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt dry_run_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Show what would happen, and change nothing.",

@@ -40,6 +40,7 @@ struct lockctl_options {
     struct hf_opt_number above;
     bool is_failed;
     bool is_check;
+    bool is_test;
     bool counts_waiters;
     struct hf_opt_number count;
     struct hf_opt_number keys;

@@ -213,6 +213,15 @@ static const struct hf_field POLICY_APPLY_out[] = {
                      out.policy.count, ALWAYS, change_fields),
     HF_FIELD_IGNORE_OTHERS,
 };
+static const struct hf_field NOTIFIER_in[] = {
+    MEMBER("test", in.notifier.is_test, BOOL, OPTIONAL),
+    MEMBER("undelivered", in.notifier.undelivered, TEXT, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field NOTIFIER_out[] = {
+    MEMBER("webhook", out.webhook, TEXT, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS,
+};
 static const struct hf_field REVOKE_in[] = {
     MEMBER("identity", in.policy.identity, TEXT, ALWAYS),
     MEMBER("dry_run", in.policy.dry_run, BOOL, OPTIONAL), HF_FIELD_END};
@@ -346,6 +355,11 @@ static const struct hf_field job_info_fields[] = {
     JOB_INFO("why", why, TEXT),
     JOB_INFO("failures_in_a_row", failures, U32),
     JOB_INFO("has_output", has_output, BOOL),
+    JOB_INFO("recovered_ms", recovery.at_ms, I64),
+    JOB_INFO("failed_cause", recovery.cause.text, TEXT),
+    JOB_INFO("failed_host", recovery.host, TEXT),
+    JOB_INFO("reserved", is_reserved, BOOL),
+    JOB_INFO("alias", alias, TEXT),
     JOB_INFO("cluster", cluster, TEXT),
     JOB_INFO("schedule", schedule, TEXT),
     JOB_INFO("next_ms", next_ms, I64),
@@ -371,6 +385,7 @@ static const struct hf_field JOB_LIST_in[] = {
     MEMBER("search", in.jobs.search, TEXT, OPTIONAL),
     MEMBER("host", in.jobs.host, TEXT, OPTIONAL),
     MEMBER("states", in.jobs.states, TEXT, OPTIONAL),
+    MEMBER("recovered_since_ms", in.jobs.recovered_since_ms, I64, OPTIONAL),
     MEMBER("after", in.jobs.after, TEXT, OPTIONAL),
     HF_FIELD_END,
 };

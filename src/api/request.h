@@ -987,6 +987,14 @@ enum {
     HF_OUTPUT_SIZE = 4096 + 1
 };
 
+/* The failure that a success has ended. It is kept until the next failure, so
+ * that a reader who polls misses none. All zeros if there is none. */
+struct hf_recovery {
+    int64_t at_ms; /* the success, by the service's clock, in ms since 1970 */
+    struct hf_cause cause;
+    char host[64]; /* as from hf_holder_where, but escaped and cut */
+};
+
 /* One job in the answer to JOB_LIST. */
 struct hf_job_info {
     /* The key, and the last run that has ended. If there is none, then
@@ -1004,9 +1012,11 @@ struct hf_job_info {
     /* The next scheduled time that no period or freeze skips, or 0. */
     int64_t next_ms;
     char cluster[HF_CLUSTER_NAME_SIZE];
-    /* A keyed hash that stands for the key without revealing it. Not on the
-     * wire. */
-    uint64_t alias;
+    struct hf_recovery recovery;
+    bool is_reserved; /* A class reserves the key. Set only with `alias`. */
+    /* A keyed hash that stands for the key without revealing it. It is ""
+     * unless the caller sees all keys. */
+    char alias[16 + 1]; /* hex digits */
 };
 
 /*
@@ -1020,6 +1030,9 @@ struct hf_jobs_in {
     char host[HF_IDENTITY_SIZE];
     /* The states to list, separated by commas; "" means all but "retired". */
     char states[96];
+    /* If not 0, also list the jobs of other states whose recovery.at_ms is at
+     * least this. */
+    int64_t recovered_since_ms;
     char after[HF_KEY_SIZE]; /* the last key of the previous page */
     /* The most jobs in the answer; 0 means HF_JOBS_PAGE. Not on the wire. */
     uint32_t limit;
@@ -1142,6 +1155,18 @@ struct hf_advance_in {
      * an earlier one. */
     bool unwitnessed;
     bool now; /* do not wait for leases */
+};
+
+/* The lock that chooses which server posts notifications. The key names an
+ * identity that no client has, so only an exception for root admits anybody. */
+#define HF_NOTIFY_KEY "local/holdfast:servers/notify"
+enum { HF_WEBHOOK_SIZE = 1024 };
+
+/* The input of NOTIFIER. */
+struct hf_notifier_in {
+    bool is_test; /* The sender is not the service, so record nothing. */
+    /* Why the last message was not delivered, or "". Any client can read it. */
+    char undelivered[HF_NOTE_SIZE];
 };
 
 /* The input of POLICY_APPLY and REVOKE. */
@@ -1290,6 +1315,7 @@ struct hf_request {
         struct hf_epoch_show_in epoch_show;
         struct hf_advance_in advance;
         struct hf_policy_in policy;
+        struct hf_notifier_in notifier;
         struct hf_enrollment_in enrollment;
         /* The input of MAP_MOVE, which begins or finishes a change of the shard
          * map. The answer is NOT_HELD if the step no longer fits the cluster's
@@ -1351,6 +1377,7 @@ struct hf_request {
         struct hf_map_out maps;
         struct hf_quota_out quotas;
         struct hf_policy_out policy;
+        char webhook[HF_WEBHOOK_SIZE]; /* NOTIFIER: a URL, or "" */
         struct hf_revocation revocation;
         struct hf_enrollment_out enrollment;
     } out;

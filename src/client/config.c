@@ -33,6 +33,7 @@ static const struct {
     {"output_on_failure", offsetof(struct hf_config, output_on_failure),
      "true, false"},
     {"log", offsetof(struct hf_config, log), "journal, syslog, none"},
+    {"notify_command", offsetof(struct hf_config, notify_command), NULL},
 };
 
 enum { MEMBERS = sizeof(members) / sizeof(members[0]) };
@@ -92,7 +93,8 @@ static enum hf_err read_settings(const struct hf_yaml *yaml,
                 yaml, node->name_mark, error,
                 "there is no setting \"%.64s\"; there are "
                 "store, store_order, credentials, ca, certificate, key, "
-                "token_file, arbiter_id, proxy, on_failure, output_on_failure "
+                "token_file, arbiter_id, proxy, notify_command, "
+                "on_failure, output_on_failure "
                 "and log",
                 node->name);
         if (node->kind == HF_YAML_LIST && strcmp(node->name, "store") == 0) {

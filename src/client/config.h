@@ -49,6 +49,9 @@ struct hf_config {
     char *on_failure;
     char *output_on_failure; /* "true" or "false" */
     char *log;               /* "journal", "syslog" or "none" */
+    /* On a server: a shell command that delivers the messages of lockctl
+     * notify. */
+    char *notify_command;
 };
 
 /* Return the path of the configuration file: the value of HOLDFAST_CONFIG if

@@ -142,6 +142,10 @@ const char *hf_core_trace(struct hf_core *core);
  */
 struct hf_stamp hf_core_stamp(const struct hf_core *core);
 
+/* Return whether one of the classes reserves the key. */
+bool hf_core_is_reserved(const struct hf_core_classes *classes,
+                         const char *key);
+
 /*
  * Return whether an arbiter of this store issued the request's session id to
  * the request's identity. This checks only the id, not whether the session

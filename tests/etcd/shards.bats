@@ -237,6 +237,19 @@ at_most_one() {
     [ ! -e "$D/ran" ]
 }
 
+@test "the lock of lockctl notify does not hold up a move" {
+    serve old a 'coord: [a]'
+    move a
+    echo "notify_command: cat >>$D/posted" >"$D/holdfast.yaml"
+    HOLDFAST_CONFIG=$D/holdfast.yaml lockctl notify 3>&- &
+    pids+=($!)
+    within 60 eval 'lockctl ls | grep servers/notify'
+    serve new 'a b' 'coord: [b]'
+    first_epoch b
+    lockctl cluster move -n --json | grep '"waits_for":"[^"]*servers/notify"'
+    timeout 60 lockctl cluster move --yes
+}
+
 @test "a move can be cut off after each of its writes" {
     local last=0 target cuts
     serve there 'a b' "$ENTITY_B"

@@ -30,6 +30,7 @@ unit_programs = \
 	tests/unit/test_wait_queues \
 	tests/unit/test_map \
 	tests/unit/test_local \
+	tests/unit/test_lockctl_notify \
 	tests/unit/test_lockctl_shell \
 	tests/unit/test_lockctl_table \
 	tests/unit/test_lockctl_tool \
@@ -108,6 +109,9 @@ tests_unit_test_local_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 tests_unit_test_local_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 # Parts of lockctl that do not use a store.
 tests_unit_test_cardinality_LDADD = obj/arbiter/reply/cardinality.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
+tests_unit_test_lockctl_notify_SOURCES = tests/unit/test_lockctl_notify.c \
+	cmd/lockctl/notify/message.c cmd/lockctl/notify/tracker.c
+tests_unit_test_lockctl_notify_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_shell_SOURCES = tests/unit/test_lockctl_shell.c \
 	cmd/lockctl/shell/completion.c cmd/lockctl/options.c
 tests_unit_test_lockctl_shell_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
@@ -166,7 +170,7 @@ tests_unit_test_lockrun_words_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_net_http_LDADD = $(HF_UNIT_LIBS) $(HF_HTTP_LIBS)
 tests_unit_test_net_http_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 EXTRA_DIST += tests/lib/certificates tests/lib/all-checks tests/lib/period.bash tests/lib/port.bash \
-	tests/lib/recipe.bash tests/lib/wait.bash tests/lib/with-clock
+	tests/lib/recipe.bash tests/lib/wait.bash tests/lib/webhook tests/lib/with-clock
 
 # The server and TLS, with clients in the same process.
 if HAVE_OPENSSL

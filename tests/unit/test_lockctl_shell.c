@@ -129,8 +129,8 @@ static void commands_come_first(void **state)
     (void)state;
     offers("", "",
            "help exit quit ls show is-holder watch jobs history forget "
-           "report release force-release approve requests freeze thaw "
-           "quota class policy config doctor login logout shell "
+           "report release force-release approve requests cron run freeze thaw "
+           "quota class policy config doctor notify login logout shell "
            "join-token "
            "host epoch cluster ",
            HF_OFFER_NOTHING, "");

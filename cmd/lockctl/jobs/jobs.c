@@ -139,26 +139,6 @@ static struct phrase find_line(const struct listing *listing,
     return (struct phrase){""};
 }
 
-/* Gets the output of the job's failed run, or "". */
-static void read_output(struct lockctl *ctl, const struct hf_job_info *job,
-                        char to[HF_OUTPUT_SIZE])
-{
-    struct hf_request show = {.kind = HF_REQUEST_OUTPUT_SHOW};
-    const struct hf_job_output *output = &show.out.output;
-    struct hf_error error;
-
-    to[0] = '\0';
-    if (!job->has_output)
-        return;
-    memcpy(show.key, job->last.key, sizeof(show.key));
-    memcpy(show.cluster, job->cluster, sizeof(show.cluster));
-    if (lockctl_call(ctl, &show, &error))
-        lockctl_note("the output of %s is left out: %s", show.key, error.text);
-    else if (output->token == job->last.token)
-        hf_escape_tail(to, HF_OUTPUT_SIZE, output->text, strlen(output->text));
-    hf_request_clear(&show);
-}
-
 /* ---- the runs of one job ------------------------------------------------- */
 
 static struct history_run last_run(const struct history_job *job)
@@ -326,7 +306,7 @@ static void print_problem(struct lockctl *ctl, const struct listing *listing,
         describe_run("; running:", current_run(job)).text,
         line.text[0] ? phrase_of("; its line here is %s", line.text).text : "",
         owner.text);
-    read_output(ctl, &job->info, output);
+    jobs_read_output(ctl, &job->info, output);
     for (char *rest = output; rest && *rest;)
         (void)hf_buf_printf(&ctl->out, "  | %s\n", strsep(&rest, "\n"));
 }
@@ -374,7 +354,7 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
         history_json(json, "last", &last);
     else
         hf_json_null(json, "last");
-    read_output(ctl, info, output);
+    jobs_read_output(ctl, info, output);
     if (output[0])
         hf_json_text(json, "output", output);
     hf_json_object_end(json);

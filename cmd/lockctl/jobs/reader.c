@@ -7,9 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/escape.h"
 #include "base/words.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/other_users.h"
+#include "cmd/lockctl/main.h"
 
 /* What the readers of all stores share. */
 struct reading {
@@ -38,6 +40,7 @@ static enum hf_err read_pages(struct lockctl *ctl, struct history *history,
              query->states ? query->states : "");
     snprintf(in->search, sizeof(in->search), "%s",
              query->search ? query->search : "");
+    in->recovered_since_ms = query->recovered_since_ms;
     if (own && own->count) {
         crontabs.jobs = own->jobs;
         crontabs.job_count = own->count;
@@ -107,6 +110,25 @@ enum hf_err jobs_read(struct lockctl *ctl, const struct job_query *query,
     if (!err && history->failed)
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
     return err;
+}
+
+void jobs_read_output(struct lockctl *ctl, const struct hf_job_info *job,
+                      char to[HF_OUTPUT_SIZE])
+{
+    struct hf_request show = {.kind = HF_REQUEST_OUTPUT_SHOW};
+    const struct hf_job_output *output = &show.out.output;
+    struct hf_error error;
+
+    to[0] = '\0';
+    if (!job->has_output)
+        return;
+    memcpy(show.key, job->last.key, sizeof(show.key));
+    memcpy(show.cluster, job->cluster, sizeof(show.cluster));
+    if (lockctl_call(ctl, &show, &error))
+        lockctl_note("the output of %s is left out: %s", show.key, error.text);
+    else if (output->token == job->last.token)
+        hf_escape_tail(to, HF_OUTPUT_SIZE, output->text, strlen(output->text));
+    hf_request_clear(&show);
 }
 
 static enum hf_err read_this_host(struct lockctl *ctl,

@@ -8,8 +8,9 @@
 
 /* Which jobs to read, besides `key` and `is_whole` of struct history. */
 struct job_query {
-    const char *states; /* as in struct hf_jobs_in, or NULL */
-    const char *search; /* as in struct hf_jobs_in, or NULL */
+    const char *states;         /* as in struct hf_jobs_in, or NULL */
+    const char *search;         /* as in struct hf_jobs_in, or NULL */
+    int64_t recovered_since_ms; /* as in struct hf_jobs_in */
     size_t enough;   /* Read no further page after so many jobs; 0 reads all. */
     bool wants_past; /* Also read the past runs in the stores of other users. */
     bool skips_other_users;
@@ -23,6 +24,10 @@ struct job_query {
 enum hf_err jobs_read(struct lockctl *ctl, const struct job_query *query,
                       struct history *history, struct hf_jobs_out *summary,
                       struct hf_error *error);
+
+/* Gets the output of the job's failed run, or "". An error is only noted. */
+void jobs_read_output(struct lockctl *ctl, const struct hf_job_info *job,
+                      char to[HF_OUTPUT_SIZE]);
 
 /* Reads all pages of CRON_HOSTS. Without an arbiter, that is this host if its
  * crontabs have a problem. The caller frees to->items, also after an error.

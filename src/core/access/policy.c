@@ -238,11 +238,26 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
     return NULL;
 }
 
+/* The notifier gets its lock whatever clients and keys the classes name. */
+static bool is_notifier(const struct hf_request *request)
+{
+    return request->caller.sees_all && strcmp(request->key, HF_NOTIFY_KEY) == 0;
+}
+
 static bool admits_client(const struct hf_op *op, const struct hf_class *class)
 {
     const char *names = op->request->caller.names;
 
     return !class->allow[0] || (names && hf_names_match(class->allow, names));
+}
+
+bool hf_core_is_reserved(const struct hf_core_classes *classes, const char *key)
+{
+    for (size_t i = 0; i < classes->count; i++) {
+        if (hf_names_match(classes->list[i]->reserves, key))
+            return true;
+    }
+    return false;
 }
 
 /* Return the class that keeps `class` from locking the key, or NULL. */
@@ -275,7 +290,7 @@ bool hf_policy_may_lock(const struct hf_op *op, const char *class_name,
  */
 static bool allows_client(struct hf_op *op, const struct hf_class *class)
 {
-    if (admits_client(op, class))
+    if (admits_client(op, class) || is_notifier(op->request))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "you are not among those who may lock with class %s (allow)",
@@ -292,6 +307,8 @@ static bool allows_key(struct hf_op *op, const struct hf_class *class)
     const struct hf_class *reserver =
         find_reserver(op->core, class, op->request->key);
 
+    if (is_notifier(op->request))
+        return true;
     if (reserver)
         hf_op_fail(
             op, HF_ERR_DENIED,
@@ -640,7 +657,7 @@ static bool allows_owner(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
 
-    if (!op->core->options.in_arbiter ||
+    if (!op->core->options.in_arbiter || is_notifier(request) ||
         !hf_key_is_of_other(request->key, request->caller.identity))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,

@@ -116,6 +116,9 @@ const struct hf_freeze *hf_freeze_find(const struct hf_core *core,
     const struct hf_freeze *found = NULL;
     int64_t until = core->wall.ns / 1000000;
 
+    /* Notifications go on while everything is frozen. */
+    if (strcmp(key, HF_NOTIFY_KEY) == 0)
+        return NULL;
     for (size_t i = 0; i < freezes->count; i++) {
         if (freezes->list[i].until_wall_ms > until &&
             hf_key_is_below(key, freezes->list[i].prefix)) {

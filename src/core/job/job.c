@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "base/array.h"
+#include "base/escape.h"
 
 static const struct hf_job_start no_start;
 
@@ -91,6 +92,7 @@ static void count_failure(struct hf_job *job)
 {
     if (job->failures < UINT32_MAX)
         job->failures++;
+    job->recovery = (struct hf_recovery){.at_ms = 0};
 }
 
 void hf_job_set_lost(struct hf_job *job, const struct hf_job_start *start)
@@ -173,9 +175,23 @@ static void end_counted_run(struct hf_job *job, const struct hf_result *result)
     job->counted_before = no_start;
 }
 
+static struct hf_recovery recovery_from(const struct hf_hold_info *failed,
+                                        int64_t now_ms)
+{
+    struct hf_recovery recovery = {.at_ms = now_ms, .cause = {HF_CAUSE_LOST}};
+    const char *host = hf_holder_where(&failed->who);
+
+    if (failed->result.ending)
+        recovery.cause = hf_result_cause(&failed->result);
+    hf_escape_cut(recovery.host, sizeof(recovery.host), host, strlen(host));
+    return recovery;
+}
+
 static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
                            int64_t now_ms)
 {
+    if (job->failures && has_succeeded(&run->result))
+        job->recovery = recovery_from(&job->last, now_ms);
     job->last = *run;
     job->output[0] = '\0';
     job->has_new_outcome = true;

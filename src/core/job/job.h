@@ -52,6 +52,7 @@ struct hf_job {
     bool has_new_outcome;
     /* How many runs in a row have failed or were lost. */
     uint32_t failures;
+    struct hf_recovery recovery;
 
     /* How often the job must succeed, and a hash of the identity that first
      * said so. due.age_ms and due.is_overdue are not stored. */

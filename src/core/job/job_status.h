@@ -18,7 +18,8 @@ struct hf_job_facts {
     /* When a run last started or ended. The clocks of the client and of the
      * service both count, because cron fires by the first. */
     int64_t active_ms;
-    int64_t counted_ms; /* the start of the last run with a period */
+    int64_t counted_ms;   /* the start of the last run with a period */
+    int64_t recovered_ms; /* at_ms of struct hf_recovery */
     /* These four are as in struct hf_job. */
     int64_t success_started_ms;
     int64_t healthy_ms;

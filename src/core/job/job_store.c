@@ -48,6 +48,9 @@ static const struct hf_field fields[] = {
     FIELD("waited_ms", last.result.waited_ms, I64),
     FIELD("new_outcome", has_new_outcome, BOOL),
     FIELD("failures", failures, U32),
+    FIELD("recovered_ms", recovery.at_ms, I64),
+    FIELD("failed_cause", recovery.cause.text, TEXT),
+    FIELD("failed_host", recovery.host, TEXT),
 
     FIELD("every_ms", due.every_ms, I64),
     FIELD("since_ms", due.since_ms, I64),

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/array.h"
+#include "base/hex.h"
 #include "base/words.h"
 #include "core/access/policy.h"
 #include "core/cron/review.h"
@@ -95,7 +96,11 @@ static bool add_job(struct hf_op *op, const struct hf_job_entry *entry,
     /* Session ids and grant ids contain hashes with the same secret, but an
      * alias does not help to forge those, because their input is never a path.
      */
-    info->alias = hf_siphash(options->session_key_at, path, strlen(path));
+    if (op->request->caller.sees_all) {
+        hf_hex_number(hf_siphash(options->session_key_at, path, strlen(path)),
+                      sizeof(info->alias) - 1, info->alias);
+        info->is_reserved = hf_core_is_reserved(op->core->classes, entry->key);
+    }
     if (options->map)
         memcpy(info->cluster, options->map->name, sizeof(info->cluster));
     return true;
@@ -120,6 +125,13 @@ static struct hf_job_situation situation_of(const struct hf_op *op,
     return situation;
 }
 
+static bool has_recovered(const struct hf_jobs_in *in,
+                          const struct hf_job_entry *entry)
+{
+    return in->recovered_since_ms &&
+           entry->facts.recovered_ms >= in->recovered_since_ms;
+}
+
 /* Count a job, and list it if it belongs on the page. Adds the work to *cost.
  * Returns false if out of memory. */
 static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
@@ -140,7 +152,7 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
         entry->listed_at = op->core->now;
     if (!in->after[0])
         out->totals[status.state]++;
-    if (!op->u.job_list.lists[status.state])
+    if (!op->u.job_list.lists[status.state] && !has_recovered(in, entry))
         return true;
     out->more = out->count == (in->limit ? in->limit : HF_JOBS_PAGE);
     if (out->more)

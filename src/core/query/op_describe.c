@@ -74,8 +74,8 @@ static void list_start(struct hf_op *op)
 }
 
 /*
- * An arbiter handles POLICY_APPLY and REVOKE itself (arbiter/policy/policy.c).
- * They reach the core only if there is no arbiter.
+ * An arbiter handles POLICY_APPLY, REVOKE and NOTIFIER itself
+ * (arbiter/policy/policy.c). They reach the core only if there is no arbiter.
  */
 static void arbiter_only_start(struct hf_op *op)
 {

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Delivers one notification; see deliver.h. */
+#include "cmd/lockctl/notify/deliver.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/json.h"
+#include "base/launch.h"
+#include "cmd/lockctl/cluster/child.h"
+#include "http/curl.h"
+
+/* Both limits are well below the TTL of the lock (election.c), which is not
+ * renewed during a delivery. */
+#define WEBHOOK_LIMIT_S 10L
+#define COMMAND_LIMIT "15s"
+
+enum { BODY_MAX = 65536, TIMED_OUT = 124 /* the status of timeout(1) */ };
+
+static size_t discard(char *bytes, size_t size, size_t count, void *context)
+{
+    (void)bytes;
+    (void)context;
+    return size * count;
+}
+
+static CURLcode post(const char *url, const char *body, long *status)
+{
+    char why[CURL_ERROR_SIZE]; /* not used, because it may quote the address */
+    const struct hf_curl_options options = {
+        .url = url, .allows_http = true, .why = why};
+    CURL *easy = curl_easy_init();
+    struct curl_slist *headers =
+        curl_slist_append(NULL, "Content-Type: application/json");
+    CURLcode result = CURLE_OUT_OF_MEMORY;
+
+    if (headers && hf_curl_set_up(easy, &options) &&
+        !curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers) &&
+        !curl_easy_setopt(easy, CURLOPT_USERAGENT, "holdfast") &&
+        !curl_easy_setopt(easy, CURLOPT_POSTFIELDS, body) &&
+        !curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, discard) &&
+        !curl_easy_setopt(easy, CURLOPT_TIMEOUT, WEBHOOK_LIMIT_S))
+        result = curl_easy_perform(easy);
+    if (!result)
+        result = curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, status);
+    curl_easy_cleanup(easy);
+    curl_slist_free_all(headers);
+    return result;
+}
+
+enum hf_err deliver_to_webhook(const char *url, const char *text,
+                               struct hf_error *error)
+{
+    struct hf_buf body = HF_BUF_INIT(BODY_MAX);
+    CURLcode result = CURLE_OUT_OF_MEMORY;
+    struct hf_json json;
+    long status = 0;
+
+    hf_json_begin(&json, &body);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "text", text);
+    hf_json_object_end(&json);
+    if (!hf_json_end(&json))
+        result = post(url, body.data, &status);
+    hf_buf_clear(&body);
+    if (result)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "cannot post to the webhook: %s",
+                            curl_easy_strerror(result));
+    if (status / 100 != 2)
+        return hf_error_set(
+            error, HF_ERR_UNAVAILABLE,
+            "the webhook answered with the status %ld%s", status,
+            status / 100 == 3 ? "; redirects are not followed" : "");
+    return HF_ERR_OK;
+}
+
+enum hf_err deliver_to_command(const char *command, const char *text,
+                               struct hf_error *error)
+{
+    struct child child = {.out = STDERR_FILENO};
+    int status;
+    pid_t pid;
+
+    if (child_memory_file(text, strlen(text), &child.in, error))
+        return error->code;
+    /* timeout(1) also ends the processes that the shell has started. */
+    pid = child_start(&child, CHILD_ARGV("timeout", "-k", "1s", COMMAND_LIMIT,
+                                         "/bin/sh", "-c", command));
+    status = pid < 0 ? -1 : hf_wait_child(pid);
+    close(child.in);
+    if (status == TIMED_OUT)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "notify_command took longer than " COMMAND_LIMIT);
+    if (status)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "notify_command failed with the status %d", status);
+    return HF_ERR_OK;
+}

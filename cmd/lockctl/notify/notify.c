@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * `lockctl notify` runs beside each arbiter, and posts the problems of jobs and
+ * servers. It is a process of its own, so that a slow webhook delays no lock,
+ * and so that it can report the death of its arbiter.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/config.h"
+#include "client/remote/remote_open.h"
+#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/notify/deliver.h"
+#include "cmd/lockctl/notify/election.h"
+#include "cmd/lockctl/notify/survey.h"
+
+enum { ROUND_PAUSE_MS = 2000, SUMMARY_HOUR = 9 };
+
+struct notifier {
+    struct lockctl *ctl;
+    char server[HF_HOST_SIZE];
+    struct hf_config config;
+    char webhook[HF_WEBHOOK_SIZE]; /* kept while the arbiter does not answer */
+    struct hf_notifier_in report;
+    struct election election;
+    struct tracker tracker;
+    struct survey survey;
+};
+
+/* Sends our report to the arbiter, and gets the webhook. */
+static enum hf_err ask_arbiter(struct notifier *notifier,
+                               struct hf_error *error)
+{
+    struct hf_request request = {.kind = HF_REQUEST_NOTIFIER,
+                                 .in.notifier = notifier->report};
+    enum hf_err err = lockctl_call(notifier->ctl, &request, error);
+
+    if (!err)
+        memcpy(notifier->webhook, request.out.webhook, HF_WEBHOOK_SIZE);
+    hf_request_clear(&request);
+    return err;
+}
+
+static bool has_destination(const struct notifier *notifier)
+{
+    return notifier->config.notify_command || notifier->webhook[0];
+}
+
+/* Delivers the message, and frees it. */
+static enum hf_err deliver(const struct notifier *notifier,
+                           struct message *message, struct hf_error *error)
+{
+    const char *command = notifier->config.notify_command;
+    enum hf_err err;
+
+    if (message->text.failed)
+        err =
+            hf_error_set(error, HF_ERR_NOMEM, "out of memory for the message");
+    else if (command)
+        err = deliver_to_command(command, message->text.data, error);
+    else
+        err = deliver_to_webhook(notifier->webhook, message->text.data, error);
+    hf_buf_clear(&message->text);
+    return err;
+}
+
+static enum hf_err send_test(struct notifier *notifier, struct hf_error *error)
+{
+    struct lockctl *ctl = notifier->ctl;
+    struct message message;
+    struct hf_json json;
+
+    notifier->report.is_test = true;
+    if (ask_arbiter(notifier, error))
+        return error->code;
+    if (!has_destination(notifier))
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "the policy names no webhook; add \"notify: URL\" to "
+            "arbiter.yaml, and run lockctl policy apply");
+    message_begin(&message, notifier->server,
+                  "this is a test; problems will be posted here");
+    if (deliver(notifier, &message, error))
+        return error->code;
+    if (ctl->options.is_json) {
+        lockctl_begin_json(ctl, &json);
+        hf_json_text(&json, "outcome", "delivered");
+        hf_json_end_line(&json);
+    } else {
+        (void)hf_buf_add_str(&ctl->out, "the test message was delivered\n");
+    }
+    return HF_ERR_OK;
+}
+
+/* ---- the service --------------------------------------------------------- */
+
+/* Returns a number that changes each day at SUMMARY_HOUR, local time. */
+static int summary_day(struct hf_sys *sys)
+{
+    time_t seconds = (time_t)(sys->wall(sys).ns / 1000000000);
+    struct tm date = {.tm_wday = 0};
+
+    (void)localtime_r(&seconds, &date);
+    return (date.tm_wday + (date.tm_hour >= SUMMARY_HOUR)) % 7;
+}
+
+static void post_news(struct notifier *notifier)
+{
+    char *undelivered = notifier->report.undelivered;
+    struct message message;
+    struct hf_error error;
+
+    if (!tracker_compose(&notifier->tracker, notifier->server, &message)) {
+        if (!tracker_has_news(&notifier->tracker))
+            undelivered[0] = '\0';
+    } else if (deliver(notifier, &message, &error)) {
+        lockctl_note("%s; the message will be retried", error.text);
+        snprintf(undelivered, HF_NOTE_SIZE, "%.*s", HF_NOTE_SIZE - 1,
+                 error.text);
+    } else {
+        lockctl_note("a message was delivered");
+        undelivered[0] = '\0';
+        tracker_delivered(&notifier->tracker);
+    }
+}
+
+/* Returns an error only if another round would not help. */
+static enum hf_err run_round(struct notifier *notifier, struct hf_error *error)
+{
+    struct hf_sys *sys = &notifier->ctl->sys;
+    enum notify_holder holder = HOLDER_UNKNOWN;
+    enum hf_err err = ask_arbiter(notifier, error);
+
+    if (err == HF_ERR_DENIED)
+        return err;
+    if (!has_destination(notifier)) {
+        election_resign(&notifier->election);
+        tracker_clear(&notifier->tracker);
+        notifier->report.undelivered[0] = '\0';
+        notifier->survey.jobs_read_ms = 0;
+        return HF_ERR_OK;
+    }
+    /* A move between clusters waits for the locks of the moving keys. */
+    if (notifier->survey.is_moving)
+        election_resign(&notifier->election);
+    if (!err)
+        holder = election_run(&notifier->election);
+    tracker_begin(&notifier->tracker, sys->steady(sys).ns / 1000000,
+                  summary_day(sys), holder);
+    survey_run(&notifier->survey);
+    if (notifier->tracker.has_failed)
+        return hf_error_set(error, HF_ERR_NOMEM,
+                            "out of memory for the problems");
+    post_news(notifier);
+    return HF_ERR_OK;
+}
+
+/*
+ * Sleeps between two rounds. Returns false if one of `signals` has come, for
+ * which `fd` is a signalfd. During a round, which may block for long, they end
+ * the process at once, and its lock expires.
+ */
+static bool sleep_unless_stopped(const sigset_t *signals, int fd)
+{
+    struct pollfd stop = {.fd = fd, .events = POLLIN};
+
+    (void)sigprocmask(SIG_BLOCK, signals, NULL);
+    if (poll(&stop, 1, ROUND_PAUSE_MS) > 0)
+        return false;
+    (void)sigprocmask(SIG_UNBLOCK, signals, NULL);
+    return true;
+}
+
+static enum hf_err serve(struct notifier *notifier, struct hf_error *error)
+{
+    sigset_t signals;
+    enum hf_err err;
+    int fd;
+
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGINT);
+    fd = signalfd(-1, &signals, SFD_CLOEXEC);
+    if (fd < 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot wait for signals");
+    do
+        err = run_round(notifier, error);
+    while (!err && sleep_unless_stopped(&signals, fd));
+    election_resign(&notifier->election);
+    close(fd);
+    return err;
+}
+
+static enum hf_err set_up(struct notifier *notifier, struct hf_error *error)
+{
+    struct lockctl *ctl = notifier->ctl;
+
+    (void)gethostname(notifier->server, sizeof(notifier->server) - 1);
+    ctl->is_quiet = true;
+    if (ctl->is_in_shell && !ctl->options.is_test)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "notify is a service; in the shell, add --test");
+    if (hf_config_read(&ctl->sys, hf_config_file(), &notifier->config, error) ||
+        lockctl_open(ctl, true, error))
+        return error->code;
+    if (!hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "notify needs an arbiter; give its socket with "
+            "--store=unix:PATH. Without one, use cron's mail or "
+            "lockrun --on-failure");
+    return hf_remote_connect(&ctl->sys, ctl->transport->name,
+                             &notifier->survey.http, error);
+}
+
+int lockctl_notify(struct lockctl *ctl)
+{
+    struct notifier notifier = {
+        .ctl = ctl,
+        .election = {.ctl = ctl, .server = notifier.server},
+        .survey = {.ctl = ctl,
+                   .server = notifier.server,
+                   .tracker = &notifier.tracker},
+    };
+    struct hf_error error;
+    enum hf_err err = set_up(&notifier, &error);
+
+    if (!err)
+        err = ctl->options.is_test ? send_test(&notifier, &error)
+                                   : serve(&notifier, &error);
+    if (notifier.survey.http)
+        notifier.survey.http->ops->close(notifier.survey.http);
+    tracker_clear(&notifier.tracker);
+    hf_config_clear(&notifier.config);
+    return err ? lockctl_fail(&error) : 0;
+}

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the problems from the arbiter; see survey.h. */
+#include "cmd/lockctl/notify/survey.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/health.h"
+#include "api/wire.h"
+#include "base/duration.h"
+#include "base/words.h"
+#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/jobs/reader.h"
+
+/* The checks whose results do not depend on the arbiter that makes them. */
+#define CLUSTER_CHECKS                                                         \
+    "majority seal members arbiters space records ca etcd-ca etcd-server"
+#define HEALTH_LIMIT hf_span_ms(5000)
+
+enum {
+    /* These two bound the work of one round. */
+    JOBS_MAX = 5000,
+    OUTPUTS_MAX = 8,
+    /* Recoveries are read from this long before the last reading. That covers
+     * a change of the posting server, and the differences between clocks. */
+    OVERLAP_MS = 2 * 60 * 1000
+};
+
+static int64_t wall_ms(const struct survey *survey)
+{
+    return survey->ctl->sys.wall(&survey->ctl->sys).ns / 1000000;
+}
+
+static void see(struct survey *survey, const struct finding *finding,
+                bool is_problem)
+{
+    if (is_problem)
+        (void)tracker_see(survey->tracker, finding);
+    else
+        tracker_see_healthy(survey->tracker, finding->source, finding->subject);
+}
+
+/* ---- jobs ---------------------------------------------------------------- */
+
+/* Returns whether it has asked the arbiter. */
+static bool add_output(struct survey *survey, const struct hf_job_info *job,
+                       const struct finding *finding)
+{
+    char output[HF_OUTPUT_SIZE];
+
+    if (!job->has_output || job->is_reserved)
+        return false;
+    jobs_read_output(survey->ctl, job, output);
+    tracker_add_output(survey->tracker, finding, output);
+    return true;
+}
+
+static struct phrase describe_job(const struct hf_job_info *job,
+                                  bool has_recovered)
+{
+    if (has_recovered)
+        return phrase_of("a run failed (%s) on %s, and a later one succeeded",
+                         job->recovery.cause.text, job->recovery.host);
+    if (job->failures)
+        return phrase_of("%s on %s", job->why, hf_holder_where(&job->last.who));
+    return phrase_of("%s", job->why);
+}
+
+/* Counts down *outputs_left if it reads the job's output. */
+static void see_job(struct survey *survey, enum notify_source source,
+                    const struct hf_job_info *job, size_t *outputs_left)
+{
+    bool has_recovered =
+        source == SOURCE_JOBS && !hf_job_is_problem(job->state);
+    struct phrase subject = phrase_of("job %s", job->last.key);
+    struct phrase text = describe_job(job, has_recovered);
+    struct phrase command = phrase_of(
+        "lockctl %s %s", job->failures || has_recovered ? "history" : "jobs",
+        job->last.key);
+    const struct finding finding = {
+        .source = source,
+        .subject = subject.text,
+        .state = hf_job_state_names[has_recovered ? HF_JOB_FAILED : job->state],
+        .text = text.text,
+        .command = source == SOURCE_JOBS ? command.text : "",
+        .recovery_id = has_recovered ? job->recovery.at_ms : 0,
+    };
+
+    /* A reserved key is confidential, so tell no more than the metrics do. */
+    if (job->is_reserved) {
+        subject = phrase_of("job reserved-%s", job->alias);
+        text = phrase_of("%s", finding.state);
+        command = phrase_of("lockctl jobs");
+    }
+    if (tracker_see(survey->tracker, &finding) && *outputs_left)
+        *outputs_left -= add_output(survey, job, &finding);
+}
+
+/* Reads SOURCE_JOBS or SOURCE_PAUSES. */
+static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
+                             struct hf_error *error)
+{
+    struct job_query query = {
+        .states = "paused", .enough = JOBS_MAX, .skips_other_users = true};
+    struct hf_jobs_out summary = {.items = NULL};
+    struct history history = {.key = ""};
+    size_t outputs_left = OUTPUTS_MAX;
+    enum hf_err err;
+
+    if (!tracker_needs(survey->tracker, source))
+        return HF_ERR_OK;
+    if (source == SOURCE_JOBS) {
+        query.states = HF_JOB_PROBLEMS;
+        query.recovered_since_ms = survey->jobs_read_ms - OVERLAP_MS;
+    }
+    err = jobs_read(survey->ctl, &query, &history, &summary, error);
+    survey->is_moving = summary.is_moving;
+    for (size_t i = 0; i < history.jobs.count; i++)
+        see_job(survey, source, &history.jobs.list[i].info, &outputs_left);
+    if (!err && source == SOURCE_JOBS)
+        survey->jobs_read_ms = wall_ms(survey);
+    if (!err && source == SOURCE_JOBS && history.jobs.count >= JOBS_MAX)
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "only the first %d problems of jobs are told",
+                           JOBS_MAX);
+    if (!err && !summary.is_sealed && !summary.is_moving)
+        tracker_complete(survey->tracker, source);
+    history_clear(&history);
+    return err;
+}
+
+/* ---- hosts --------------------------------------------------------------- */
+
+static void see_host(struct survey *survey, const struct hf_cron_host *host)
+{
+    struct phrase subject = phrase_of(
+        "%s %s", host->is_silent ? "host" : "crontab of", jobs_host_name(host));
+    struct phrase silence =
+        phrase_of("silent for %s; check that it is up, and that cron runs",
+                  hf_age_print(wall_ms(survey) - host->seen_ms).text);
+    const struct finding finding = {
+        .source = SOURCE_HOSTS,
+        .subject = subject.text,
+        /* A host that stays silent is dropped from the list after a day. */
+        .state = host->is_silent ? "listed as silent" : "listed as refused",
+        .text = host->is_silent ? silence.text : host->problem,
+        .command = "lockctl doctor # on that host",
+    };
+
+    (void)tracker_see(survey->tracker, &finding);
+}
+
+static enum hf_err read_hosts(struct survey *survey, struct hf_error *error)
+{
+    struct hf_cron_hosts_out hosts;
+    enum hf_err err;
+
+    if (!tracker_needs(survey->tracker, SOURCE_HOSTS))
+        return HF_ERR_OK;
+    err = jobs_read_hosts(survey->ctl, true, &hosts, error);
+    for (size_t i = 0; i < hosts.count; i++)
+        see_host(survey, &hosts.items[i]);
+    if (!err)
+        tracker_complete(survey->tracker, SOURCE_HOSTS);
+    free(hosts.items);
+    return err;
+}
+
+/* ---- checks -------------------------------------------------------------- */
+
+static enum hf_err read_health(struct survey *survey, struct hf_health *health,
+                               struct hf_error *error)
+{
+    const struct hf_http_request get = {.method = "GET", .target = "/health"};
+    struct hf_http_call call = {.request = &get,
+                                .answer = HF_BUF_INIT(HF_WIRE_ANSWER_MAX)};
+    struct hf_sys *sys = &survey->ctl->sys;
+    enum hf_err err;
+
+    survey->http->ops->submit(survey->http, &call, sys->steady(sys));
+    lockctl_await_http(survey->ctl, survey->http, &call,
+                       hf_time_add(sys->steady(sys), HEALTH_LIMIT));
+    if (!call.status)
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE, "%s", call.error.text);
+    else if (call.status != 200 || !call.answer.size)
+        err =
+            hf_error_set(error, HF_ERR_UNAVAILABLE,
+                         "it answers /health with the status %d", call.status);
+    else
+        err = hf_field_decode(hf_health_fields, call.answer.data,
+                              call.answer.size, health, error);
+    hf_buf_clear(&call.answer);
+    return err;
+}
+
+static void see_check(struct survey *survey, const struct hf_check *check)
+{
+    bool is_shared = hf_word_index(CLUSTER_CHECKS, " ", check->name) >= 0;
+    struct phrase subject =
+        phrase_of("check %s%s%s%s%s", check->name,
+                  check->cluster[0] ? " of " : "", check->cluster,
+                  is_shared ? "" : " on ", is_shared ? "" : survey->server);
+    const struct finding finding = {
+        .source = is_shared ? SOURCE_CLUSTER : SOURCE_SERVER,
+        .subject = subject.text,
+        .state = check->level == HF_CHECK_CRITICAL ? "failing" : "warning",
+        .text = check->text,
+        .command = "lockctl doctor",
+    };
+
+    /* A message that arrives would contradict the check of the delivery. */
+    if (strcmp(check->name, "notify") != 0)
+        see(survey, &finding, check->level != HF_CHECK_OK);
+}
+
+/* The checks alone would not change when a second server fails. */
+static void see_server(struct survey *survey,
+                       const struct hf_server_health *server)
+{
+    struct phrase subject =
+        phrase_of("server %s%s%s", server->name,
+                  server->cluster[0] ? " of " : "", server->cluster);
+    const struct finding finding = {.source = SOURCE_CLUSTER,
+                                    .subject = subject.text,
+                                    .state = "out of service",
+                                    .text = server->text,
+                                    .command = ""};
+
+    see(survey, &finding, !server->healthy);
+}
+
+/* Returns the worst level of the checks. */
+static enum hf_check_level see_health(struct survey *survey,
+                                      const struct hf_health *health)
+{
+    enum hf_check_level worst = HF_CHECK_OK;
+
+    for (size_t i = 0; i < health->check_count; i++) {
+        see_check(survey, &health->checks[i]);
+        if (health->checks[i].level > worst)
+            worst = health->checks[i].level;
+    }
+    for (size_t i = 0; i < health->server_count; i++)
+        see_server(survey, &health->servers[i]);
+    return worst;
+}
+
+/* Records whether `what` could be read. `error` is NULL if so. */
+static void see_reading(struct survey *survey, const char *what,
+                        const struct hf_error *error)
+{
+    struct phrase subject = phrase_of("%s on %s", what, survey->server);
+    const struct finding finding = {.source = SOURCE_SERVER,
+                                    .subject = subject.text,
+                                    .state = "unavailable",
+                                    .text = error ? error->text : "",
+                                    .command = "lockctl doctor"};
+
+    see(survey, &finding, error != NULL);
+}
+
+void survey_run(struct survey *survey)
+{
+    struct hf_health health = {.now_ms = 0};
+    struct hf_error error;
+    bool has_failed = read_health(survey, &health, &error);
+    enum hf_check_level worst = see_health(survey, &health);
+
+    hf_health_clear(&health);
+    if (!survey->jobs_read_ms || !tracker_needs(survey->tracker, SOURCE_JOBS))
+        survey->jobs_read_ms = wall_ms(survey);
+    see_reading(survey, "arbiter", has_failed ? &error : NULL);
+    if (has_failed)
+        return;
+    has_failed = read_hosts(survey, &error) ||
+                 read_jobs(survey, SOURCE_JOBS, &error) ||
+                 read_jobs(survey, SOURCE_PAUSES, &error);
+    see_reading(survey, "list of jobs", has_failed ? &error : NULL);
+    /* The arbiter leaves out the checks that depend on a failed one, so a
+     * missing result does not always mean that its problem is over. */
+    if (worst != HF_CHECK_CRITICAL)
+        tracker_complete(survey->tracker, SOURCE_CLUSTER);
+    if (worst == HF_CHECK_OK)
+        tracker_complete(survey->tracker, SOURCE_SERVER);
+}

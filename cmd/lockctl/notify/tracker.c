@@ -1,0 +1,447 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides what is posted, and when; see tracker.h. */
+#include "cmd/lockctl/notify/tracker.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/array.h"
+#include "cli/phrase.h"
+
+enum {
+    /* News waits this long for more news. */
+    GROUP_WAIT_MS = 10 * 1000,
+    /* The least time between two attempts to post. With the time between two
+     * rounds, it stays below the 30 s in which a failure is to be told. */
+    MESSAGE_GAP_MS = 22 * 1000,
+    /* A check must fail for this long, so that a restart is not told. */
+    CHECK_WAIT_MS = 60 * 1000,
+    NO_HOLDER_MS = 60 * 1000,
+    FLAP_MS = 3600 * 1000,
+    /* A subject flaps once so many messages have told a new problem of it, each
+     * within FLAP_MS of the previous one. A repair of the servers often fails a
+     * check more than once, and people then wait for its end. */
+    JOB_FLAP_COUNT = 2,
+    OTHER_FLAP_COUNT = 4
+};
+
+/* What is known and what was told about one subject. */
+struct tracked {
+    enum notify_source source;
+    enum { CLOSED, PENDING, OPEN } phase; /* PENDING: see CHECK_WAIT_MS */
+    char state[32];
+    char *text;
+    char *command;
+    char *output; /* may be NULL */
+    int64_t recovery_id;
+    uint64_t seen_round;
+    int64_t seen_ms;
+    int64_t pending_since_ms;
+
+    unsigned int untold; /* problems that have begun since the last message */
+    bool is_told_open;
+    int64_t told_ms;         /* when a new problem was last told */
+    unsigned int told_count; /* see JOB_FLAP_COUNT */
+    char id[];               /* a digit for the source, and then the subject */
+};
+
+/* What a message says about a subject, in the order of the message. */
+enum section { NEW, BRIEF, OVER, STILL_OPEN, PAUSED, UNMENTIONED };
+
+static const struct {
+    const char *label;
+    const char *counted_as;
+} sections[UNMENTIONED] = {
+    [NEW] = {"PROBLEM", "new"},
+    [BRIEF] = {"WAS A PROBLEM", "new but already over"},
+    [OVER] = {"OVER", "over"},
+    [STILL_OPEN] = {"STILL OPEN", "still open"},
+    [PAUSED] = {"PAUSED", "paused"},
+};
+
+/* ---- entries ------------------------------------------------------------- */
+
+static struct phrase id_of(enum notify_source source, const char *subject)
+{
+    return phrase_of("%d%s", (int)source, subject);
+}
+
+static size_t seek(const struct tracker *tracker, const char *id)
+{
+    return hf_array_seek(tracker->entries, tracker->count,
+                         offsetof(struct tracked, id), id);
+}
+
+static struct tracked *find(const struct tracker *tracker,
+                            enum notify_source source, const char *subject)
+{
+    struct phrase id = id_of(source, subject);
+    size_t at = seek(tracker, id.text);
+
+    if (at == tracker->count || strcmp(tracker->entries[at]->id, id.text) != 0)
+        return NULL;
+    return tracker->entries[at];
+}
+
+static struct tracked *insert(struct tracker *tracker,
+                              const struct finding *finding)
+{
+    struct phrase id = id_of(finding->source, finding->subject);
+    struct tracked *entry = calloc(1, sizeof(*entry) + strlen(id.text) + 1);
+    size_t at = seek(tracker, id.text);
+
+    if (!entry || !HF_ARRAY_RESERVE(tracker->entries, tracker->count,
+                                    tracker->capacity)) {
+        free(entry);
+        tracker->has_failed = true;
+        return NULL;
+    }
+    entry->source = finding->source;
+    memcpy(entry->id, id.text, strlen(id.text));
+    memmove(&tracker->entries[at + 1], &tracker->entries[at],
+            (tracker->count - at) * sizeof(*tracker->entries));
+    tracker->entries[at] = entry;
+    tracker->count++;
+    return entry;
+}
+
+static void set_text(struct tracker *tracker, char **to, const char *text)
+{
+    free(*to);
+    *to = text ? strdup(text) : NULL;
+    tracker->has_failed |= text && !*to;
+}
+
+static void free_entry(struct tracked *entry)
+{
+    free(entry->text);
+    free(entry->command);
+    free(entry->output);
+    free(entry);
+}
+
+static bool is_settled(const struct tracked *entry)
+{
+    return entry->phase == CLOSED && !entry->untold && !entry->is_told_open;
+}
+
+static void drop_old_entries(struct tracker *tracker)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < tracker->count; i++) {
+        struct tracked *entry = tracker->entries[i];
+
+        if (is_settled(entry) && tracker->now_ms - entry->seen_ms > 2 * FLAP_MS)
+            free_entry(entry);
+        else
+            tracker->entries[kept++] = entry;
+    }
+    tracker->count = kept;
+}
+
+void tracker_clear(struct tracker *tracker)
+{
+    for (size_t i = 0; i < tracker->count; i++)
+        free_entry(tracker->entries[i]);
+    free(tracker->entries);
+    *tracker = (struct tracker){.entries = NULL};
+}
+
+/* ---- flapping ------------------------------------------------------------ */
+
+static unsigned int flap_count(const struct tracked *entry)
+{
+    return entry->source == SOURCE_JOBS ? JOB_FLAP_COUNT : OTHER_FLAP_COUNT;
+}
+
+static bool is_muted(const struct tracker *tracker, const struct tracked *entry)
+{
+    return entry->told_count >= flap_count(entry) &&
+           tracker->now_ms - entry->told_ms < FLAP_MS;
+}
+
+static void count_problem(const struct tracker *tracker, struct tracked *entry)
+{
+    if (!entry->untold && tracker->now_ms - entry->told_ms >= FLAP_MS)
+        entry->told_count = 0;
+    entry->untold++;
+}
+
+/* ---- a round ------------------------------------------------------------- */
+
+void tracker_begin(struct tracker *tracker, int64_t now_ms, int day,
+                   enum notify_holder holder)
+{
+    bool was_posting = tracker->is_posting;
+
+    if (holder != HOLDER_UNKNOWN || !tracker->round) {
+        tracker->holder_seen_ms = now_ms;
+        tracker->is_posting = holder == HOLDER_SELF;
+    } else if (now_ms - tracker->holder_seen_ms >= NO_HOLDER_MS) {
+        tracker->is_posting = true;
+    }
+    if (tracker->is_posting != was_posting)
+        tracker->owes_summary = tracker->is_posting;
+    if (tracker->round && day != tracker->day)
+        tracker->owes_summary = true;
+    tracker->day = day;
+    tracker->now_ms = now_ms;
+    tracker->round++;
+    drop_old_entries(tracker);
+}
+
+static bool is_responsible(const struct tracker *tracker,
+                           enum notify_source source)
+{
+    return tracker->is_posting || source == SOURCE_SERVER;
+}
+
+/* A server that no longer posts for all still follows its open problems to
+ * their end, because its successor may never have seen them. */
+bool tracker_needs(const struct tracker *tracker, enum notify_source source)
+{
+    if (source == SOURCE_PAUSES)
+        return tracker->is_posting && tracker->owes_summary;
+    for (size_t i = 0; i < tracker->count; i++) {
+        if (tracker->entries[i]->source == source &&
+            tracker->entries[i]->phase != CLOSED)
+            return true;
+    }
+    return is_responsible(tracker, source);
+}
+
+static void copy_finding(struct tracker *tracker, struct tracked *entry,
+                         const struct finding *finding)
+{
+    snprintf(entry->state, sizeof(entry->state), "%s", finding->state);
+    set_text(tracker, &entry->text, finding->text);
+    set_text(tracker, &entry->command, finding->command);
+    set_text(tracker, &entry->output, NULL);
+}
+
+static void see_recovery(struct tracker *tracker, struct tracked *entry,
+                         const struct finding *finding)
+{
+    /* The problem began and ended between two rounds. */
+    if (entry->phase == CLOSED && entry->recovery_id != finding->recovery_id) {
+        count_problem(tracker, entry);
+        copy_finding(tracker, entry, finding);
+    }
+    entry->recovery_id = finding->recovery_id;
+    entry->phase = CLOSED;
+}
+
+static void see_problem(struct tracker *tracker, struct tracked *entry,
+                        const struct finding *finding)
+{
+    bool is_check =
+        entry->source == SOURCE_CLUSTER || entry->source == SOURCE_SERVER;
+    bool is_new =
+        entry->phase != OPEN || strcmp(entry->state, finding->state) != 0;
+
+    if (entry->phase == CLOSED)
+        entry->pending_since_ms = tracker->now_ms;
+    if (is_check && tracker->now_ms - entry->pending_since_ms < CHECK_WAIT_MS) {
+        entry->phase = PENDING;
+        return;
+    }
+    entry->phase = OPEN;
+    if (is_new && entry->source != SOURCE_PAUSES)
+        count_problem(tracker, entry);
+    copy_finding(tracker, entry, finding);
+}
+
+bool tracker_see(struct tracker *tracker, const struct finding *finding)
+{
+    struct tracked *entry = find(tracker, finding->source, finding->subject);
+
+    if (!is_responsible(tracker, finding->source) &&
+        (!entry || entry->phase == CLOSED))
+        return false;
+    if (!entry)
+        entry = insert(tracker, finding);
+    if (!entry)
+        return false;
+    entry->seen_round = tracker->round;
+    entry->seen_ms = tracker->now_ms;
+    if (finding->recovery_id)
+        see_recovery(tracker, entry, finding);
+    else
+        see_problem(tracker, entry, finding);
+    return entry->untold && !is_muted(tracker, entry);
+}
+
+void tracker_add_output(struct tracker *tracker, const struct finding *finding,
+                        const char *output)
+{
+    struct tracked *entry = find(tracker, finding->source, finding->subject);
+
+    if (entry)
+        set_text(tracker, &entry->output, output);
+}
+
+void tracker_see_healthy(struct tracker *tracker, enum notify_source source,
+                         const char *subject)
+{
+    struct tracked *entry = find(tracker, source, subject);
+
+    if (entry)
+        entry->phase = CLOSED;
+}
+
+void tracker_complete(struct tracker *tracker, enum notify_source source)
+{
+    for (size_t i = 0; i < tracker->count; i++) {
+        struct tracked *entry = tracker->entries[i];
+
+        if (entry->source == source && entry->seen_round != tracker->round)
+            entry->phase = CLOSED;
+    }
+}
+
+/* ---- messages ------------------------------------------------------------ */
+
+/* A summary waits for checks that have just begun to fail, because it could
+ * neither list them nor say that all is well. */
+static bool is_summary_due(const struct tracker *tracker)
+{
+    for (size_t i = 0; i < tracker->count; i++) {
+        const struct tracked *entry = tracker->entries[i];
+
+        if (entry->phase == PENDING && entry->seen_round == tracker->round)
+            return false;
+    }
+    return tracker->owes_summary;
+}
+
+static enum section section_of(const struct tracker *tracker,
+                               const struct tracked *entry, bool is_summary)
+{
+    if (is_muted(tracker, entry) && !is_summary)
+        return UNMENTIONED;
+    if (entry->untold)
+        return entry->phase == OPEN ? NEW : BRIEF;
+    if (entry->phase != OPEN)
+        return entry->is_told_open && entry->phase == CLOSED ? OVER
+                                                             : UNMENTIONED;
+    if (!is_summary || !is_responsible(tracker, entry->source))
+        return UNMENTIONED;
+    return entry->source == SOURCE_PAUSES ? PAUSED : STILL_OPEN;
+}
+
+static struct phrase remark_on(const struct tracked *entry)
+{
+    struct phrase remark = {""};
+
+    if (entry->untold > 1)
+        remark = phrase_of("It has begun %u times since its last message.",
+                           entry->untold);
+    if (entry->untold && entry->told_count + 1 >= flap_count(entry))
+        remark = phrase_of("%s%sIt keeps changing, so its next change is told "
+                           "in an hour.",
+                           remark.text, remark.text[0] ? " " : "");
+    return remark;
+}
+
+static void add_entry(struct message *to, const struct tracked *entry,
+                      enum section section)
+{
+    struct phrase end = phrase_of("no longer %s", entry->state);
+    struct phrase remark = remark_on(entry);
+    const struct message_item item = {
+        .label = sections[section].label,
+        .subject = entry->id + 1,
+        .text = section == OVER ? end.text : entry->text,
+        .remark = remark.text,
+        .output = entry->untold && entry->output ? entry->output : "",
+        .command = section == OVER ? "" : entry->command,
+    };
+
+    message_add(to, &item);
+}
+
+/* Returns a text such as "2 new, 1 over", or "" if there is nothing to list. */
+static struct phrase count_sections(const struct tracker *tracker,
+                                    bool is_summary)
+{
+    size_t counts[UNMENTIONED + 1] = {0};
+    struct phrase list = {""};
+
+    for (size_t i = 0; i < tracker->count; i++)
+        counts[section_of(tracker, tracker->entries[i], is_summary)]++;
+    for (enum section section = NEW; section < UNMENTIONED; section++) {
+        if (counts[section])
+            list = phrase_of("%s%s%zu %s", list.text, list.text[0] ? ", " : "",
+                             counts[section], sections[section].counted_as);
+    }
+    return list;
+}
+
+/* Returns whether it is time to post, and if so counts that as an attempt. */
+static bool begin_attempt(struct tracker *tracker, bool has_news)
+{
+    if (!has_news) {
+        tracker->news_since_ms = 0;
+        return false;
+    }
+    if (!tracker->news_since_ms)
+        tracker->news_since_ms = tracker->now_ms;
+    if (tracker->now_ms - tracker->news_since_ms < GROUP_WAIT_MS ||
+        tracker->now_ms < tracker->next_attempt_ms)
+        return false;
+    tracker->next_attempt_ms = tracker->now_ms + MESSAGE_GAP_MS;
+    return true;
+}
+
+bool tracker_compose(struct tracker *tracker, const char *server,
+                     struct message *to)
+{
+    bool is_summary = is_summary_due(tracker);
+    struct phrase headline = count_sections(tracker, is_summary);
+
+    if (is_summary && headline.text[0])
+        headline = phrase_of("summary: %s", headline.text);
+    else if (is_summary && tracker->is_posting)
+        headline = phrase_of("summary: all is well");
+    else if (is_summary)
+        tracker->owes_summary = false;
+    if (tracker->has_failed || !begin_attempt(tracker, headline.text[0]))
+        return false;
+    message_begin(to, server, headline.text);
+    for (enum section section = NEW; section < UNMENTIONED; section++) {
+        for (size_t i = 0; i < tracker->count; i++) {
+            if (section_of(tracker, tracker->entries[i], is_summary) == section)
+                add_entry(to, tracker->entries[i], section);
+        }
+    }
+    message_end(to);
+    return true;
+}
+
+bool tracker_has_news(const struct tracker *tracker)
+{
+    return tracker->news_since_ms != 0;
+}
+
+void tracker_delivered(struct tracker *tracker)
+{
+    bool is_summary = is_summary_due(tracker);
+
+    for (size_t i = 0; i < tracker->count; i++) {
+        struct tracked *entry = tracker->entries[i];
+        enum section section = section_of(tracker, entry, is_summary);
+
+        if (section == NEW || section == BRIEF) {
+            entry->untold = 0;
+            entry->told_count++;
+            entry->told_ms = tracker->now_ms;
+        }
+        if (section == NEW || section == BRIEF || section == OVER)
+            entry->is_told_open = section == NEW;
+    }
+    if (is_summary)
+        tracker->owes_summary = false;
+    tracker->news_since_ms = 0;
+}

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Decides what `lockctl notify` posts, and when; NOTIFICATIONS in
+ * holdfast-cron(7) has the rules. This module does no I/O and reads no clock.
+ *
+ * The caller works in rounds. It calls tracker_begin, reports what it can read
+ * with tracker_see, and then asks tracker_compose for a message. There is no
+ * queue of messages: each is composed from what has not been delivered yet.
+ */
+#ifndef LOCKCTL_NOTIFY_TRACKER_H
+#define LOCKCTL_NOTIFY_TRACKER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cmd/lockctl/notify/message.h"
+
+/* Who has the lock that chooses the posting server. */
+enum notify_holder { HOLDER_UNKNOWN, HOLDER_SELF, HOLDER_OTHER };
+
+/* Where a finding comes from, in the order in which a message lists them. */
+enum notify_source {
+    SOURCE_CLUSTER, /* a check that all arbiters make alike */
+    SOURCE_SERVER,  /* a check of this server, which no other can see */
+    SOURCE_HOSTS,
+    SOURCE_JOBS,
+    SOURCE_PAUSES, /* no problems, so only a summary lists them */
+    SOURCES
+};
+
+/* One problem. The texts are not escaped, and the tracker copies them. */
+struct finding {
+    enum notify_source source;
+    const char *subject; /* identifies the finding within its source */
+    const char *state;   /* such as "failed"; another state is a new problem */
+    const char *text;    /* may change without making a new problem */
+    const char *command; /* what to type next, or "" */
+    /* If not 0, the problem is already over. The number tells it from other
+     * such problems of the subject. */
+    int64_t recovery_id;
+};
+
+/* A tracker of zeros is new. Only `has_failed` is for the caller. */
+struct tracker {
+    struct tracked **entries; /* ordered by source and subject */
+    size_t count;
+    size_t capacity;
+    uint64_t round;
+    int day;
+    int64_t now_ms;
+    int64_t holder_seen_ms;
+    int64_t news_since_ms; /* 0 while there is nothing to tell */
+    int64_t next_attempt_ms;
+    bool is_posting; /* for all servers, and not only for SOURCE_SERVER */
+    bool owes_summary;
+    bool has_failed; /* Memory ran out, so a finding is lost. */
+};
+
+/* Begins a round. `now_ms` is positive, and from a steady clock. A summary
+ * becomes due whenever `day` changes. */
+void tracker_begin(struct tracker *tracker, int64_t now_ms, int day,
+                   enum notify_holder holder);
+/* Returns whether the findings of this source matter in this round. */
+bool tracker_needs(const struct tracker *tracker, enum notify_source source);
+/* Records a finding. Returns whether the next message will have it as news. */
+bool tracker_see(struct tracker *tracker, const struct finding *finding);
+/* Adds a copy of a job's output to a finding that has been recorded. */
+void tracker_add_output(struct tracker *tracker, const struct finding *finding,
+                        const char *output);
+/* Records that the subject has no problem. */
+void tracker_see_healthy(struct tracker *tracker, enum notify_source source,
+                         const char *subject);
+/* Records that this round has seen all findings of the source, so that its
+ * other problems are over. Otherwise they stay open. */
+void tracker_complete(struct tracker *tracker, enum notify_source source);
+/* If a message is due, initializes *to with it and returns true. */
+bool tracker_compose(struct tracker *tracker, const char *server,
+                     struct message *to);
+/* Returns whether tracker_compose has found something that waits to be told. */
+bool tracker_has_news(const struct tracker *tracker);
+/* Records that the message of this round has been delivered. */
+void tracker_delivered(struct tracker *tracker);
+/* Frees everything, and leaves the tracker new. */
+void tracker_clear(struct tracker *tracker);
+
+#endif

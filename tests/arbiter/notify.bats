@@ -1,0 +1,156 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests lockctl notify with one arbiter and a local webhook. The notifier's clock runs five times
+# as fast as the real one. tests/unit/test_lockctl_notify.c tests what is posted when.
+load arbiter
+load ../lib/recipe
+load ../monitoring/checks
+
+LOCK=local/holdfast:servers/notify
+
+setup() {
+    arbiter_setup
+    chmod 755 "$D"
+    cd "$D"
+    port=$(free_port)
+    "$HF_SRC/tests/lib/webhook" 127.0.0.1 "$port" "$D" 3>&- &
+    pids+=("$!")
+    echo "notify: http://127.0.0.1:$port/s3cret" >arbiter.yaml
+    echo "store: unix:$socket" >holdfast.yaml
+    export HOLDFAST_CONFIG=$D/holdfast.yaml
+    arbiter_start --config="$D/arbiter.yaml"
+    within 60 test -e posted
+}
+teardown() {
+    tail -n 60 posted notify.log || :
+    arbiter_teardown
+}
+
+notifier_start() {
+    LD_PRELOAD=$(faketime -f +0 printenv LD_PRELOAD) FAKETIME='+0 x5' \
+        lockctl notify 2>>notify.log 3>&- &
+    notifier=$!
+    pids=("$notifier" "${pids[@]}")
+}
+told() { within 60 grep -E -- "$1" posted; }
+is_elected() { lockctl ls | grep "$LOCK"; }
+set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
+
+@test "a failure is told with its host, cause and output, and then its end" {
+    set_class default 'keep_output: true'
+    run lockrun --key t/n/k --output-on-failure -c 'echo "@channel"; echo OVER job; exit 3'
+    notifier_start
+    told "^PROBLEM job t/n/k: its last run failed \(exit 3\) on $HOSTNAME"
+    told '^\| OVER job$'
+    lacks posted '@|^OVER'
+    exits 0 'exit 3' $(sed -n 's/^Next: `\(.*\)`/\1/p' posted)
+    lockrun --key t/n/k -- true
+    told '^OVER job t/n/k'
+    [ "$(grep -c PROBLEM posted)" = 1 ]
+}
+
+@test "a failed and a lost run are told although the next has succeeded" {
+    run lockrun --key t/n/failed -- false
+    answers 201 POST /v1/locks/t/n/lost "{\"started_ms\":${EPOCHSECONDS}000,\"host\":\"web7\"}"
+    answers 204 DELETE "/v1/sessions/$(jq -r .session body)"
+    for key in failed failed lost fine; do lockrun --key t/n/$key -- true; done
+    notifier_start
+    told '^WAS A PROBLEM job t/n/failed: .*exit 1'
+    told '^WAS A PROBLEM job t/n/lost: .*died.* on web7'
+    lacks posted t/n/fine
+}
+
+@test "a reserved key appears as in the metrics" {
+    set_class pay '{keep_output: true, reserves: [pay/*]}'
+    run lockrun --class pay --key pay/n/bonus --output-on-failure -c 'echo bonus; exit 3'
+    notifier_start
+    told '^PROBLEM job reserved-[0-9a-f]{16}: failed$'
+    lacks posted 'bonus|exit 3'
+    within 60 eval "ask GET /metrics | grep $(grep -o 'reserved-[0-9a-f]*' posted)"
+}
+
+@test "300 failures survive a webhook that fails in each way, which fails a check" {
+    curl -sf --unix-socket "$socket" -d '{"status":127}' 'http://a/v1/not-started/t/n/[1-300]'
+    echo hang >mode
+    notifier_start
+    for mode in hang 307 429 500; do
+        echo $mode >mode
+        within 60 grep -s $mode refused
+    done
+    reported warning notify 'not delivered: .* status 500'
+    for page in health metrics v1/trail v1/locks; do ask GET /$page; done >seen
+    cat log notify.log doctor "/proc/$notifier/"{cmdline,environ} >>seen
+    lacks seen "s3cret|127.0.0.1:$port"
+    [ ! -s posted ]
+    rm mode
+    told ': 300 new$'
+    told '^And 2[0-9]{2} more'
+    within 60 eval 'ask GET /health | grep "no message has failed"'
+}
+
+@test "one of two notifiers posts, and the other takes over with what is open" {
+    set_class default '{ttl: {default: 10s, max: 10s}}'
+    notifier_start
+    first=$notifier
+    told 'all is well'
+    notifier_start
+    run lockrun --key t/n/k -- false
+    told 'PROBLEM job t/n/k'
+    kill -9 "$first"
+    told 'summary: 1 new'
+    [ "$(grep -c '^PROBLEM' posted)" = 2 ]
+}
+
+@test "the death of the arbiter is told, and its return" {
+    notifier_start
+    within 60 is_elected
+    arbiter_stop
+    told '^PROBLEM arbiter on '
+    arbiter_start --config="$D/arbiter.yaml"
+    told '^OVER arbiter on '
+}
+
+@test "other users get neither the address nor the lock" {
+    [ "$UID" = 0 ] || skip 'not root'
+    cp "$(type -P lockctl)" "$(type -P lockrun)" .
+    exits 77 'only root' as nobody ./lockctl notify
+    exits 77 'this key belongs' as nobody ./lockrun --key "$LOCK" -- true
+}
+
+@test "no class or freeze keeps the notifier from its lock, which blocks no change of a class" {
+    set_class default 'allow: [cert:web1]'
+    set_class all 'reserves: [local/*]'
+    lockctl freeze local/ --until 1h --reason test
+    notifier_start
+    within 60 is_elected
+    set_class default 'slots: 2'
+    echo 'notify: off' >arbiter.yaml
+    lockctl policy apply
+    within 20 eval '! is_elected'
+}
+
+@test "the setting is checked and never shown, and without it the policy has no new member" {
+    exits 0 delivered lockctl notify --test
+    told 'this is a test'
+    echo 'notify: chat.example.org/s3cret' >arbiter.yaml
+    exits 78 'arbiter.yaml:1:9: notify takes' lockctl policy apply
+    [[ $output != *s3cret* ]]
+    echo 'notify: http://127.0.0.1:1/s3cret' >arbiter.yaml
+    exits 0 '(a new address)' lockctl policy apply
+    exits 69 'cannot post to the webhook' lockctl notify --test
+    grep -q webhook lock.db.policy
+    echo 'notify: off' >arbiter.yaml
+    lockctl policy apply
+    lacks lock.db.policy 'webhook|notify'
+    exits 78 'names no webhook' lockctl notify --test
+    exits 64 'needs an arbiter' lockctl notify --store="$D/local.db"
+}
+
+@test "a command delivers the message, here through Apprise" {
+    recipe holdfast-cron.7 'notify_command' | sed "s,/etc/holdfast,$D," >>holdfast.yaml
+    echo "mmost://127.0.0.1:$port/token" >apprise.conf
+    lockctl notify --test
+    told 'this is a test'
+    echo 500 >mode
+    exits 69 'notify_command failed with the status 1' lockctl notify --test
+}

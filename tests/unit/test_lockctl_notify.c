@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tests what lockctl notify posts and when, over simulated time. */
+#include "cmd/lockctl/notify/tracker.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/phrase.h"
+#include "tests/lib/cmocka_all.h"
+
+enum { ROUND = 2, MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR };
+
+struct world {
+    struct tracker tracker;
+    int now; /* seconds */
+    enum notify_holder holder;
+    int findings[SOURCES]; /* how many each source has */
+    const char *state;
+    int64_t recovery_id;
+    bool is_unreadable;
+    bool is_chat_down;
+    char last[MESSAGE_BYTES_MAX + 1];
+};
+
+static void survey(struct world *world, enum notify_source source)
+{
+    if (world->is_unreadable || !tracker_needs(&world->tracker, source))
+        return;
+    for (int i = 0; i < world->findings[source]; i++) {
+        struct phrase subject = phrase_of("n%d", i);
+        struct phrase text = phrase_of("%s at %d", world->state, world->now);
+        const struct finding finding = {source,       subject.text,
+                                        world->state, text.text,
+                                        "look",       world->recovery_id};
+
+        (void)tracker_see(&world->tracker, &finding);
+    }
+    tracker_complete(&world->tracker, source);
+}
+
+/* Lets time pass, and returns how many messages were delivered. */
+static int pass(struct world *world, int seconds)
+{
+    int delivered = 0;
+
+    for (int end = world->now + seconds; world->now < end;) {
+        struct message message;
+
+        world->now += ROUND;
+        tracker_begin(&world->tracker, world->now * INT64_C(1000),
+                      world->now / DAY, world->holder);
+        for (enum notify_source source = 0; source < SOURCES; source++)
+            survey(world, source);
+        if (!tracker_compose(&world->tracker, "s1", &message))
+            continue;
+        assert_false(message.text.failed);
+        if (!world->is_chat_down) {
+            snprintf(world->last, sizeof(world->last), "%s", message.text.data);
+            tracker_delivered(&world->tracker);
+            delivered++;
+        }
+        hf_buf_clear(&message.text);
+    }
+    return delivered;
+}
+
+/* Exactly one message comes in that time, and it contains `text`. */
+#define assert_told(world, seconds, text)                                      \
+    do {                                                                       \
+        assert_int_equal(pass(world, seconds), 1);                             \
+        if (!strstr((world)->last, text))                                      \
+            fail_msg("the message is: %s", (world)->last);                     \
+    } while (0)
+#define assert_quiet(world, seconds) assert_int_equal(pass(world, seconds), 0)
+
+static int set_up(void **state)
+{
+    struct world *world = *state = calloc(1, sizeof(*world));
+
+    assert_non_null(world);
+    world->holder = HOLDER_SELF;
+    world->state = "failed";
+    assert_told(world, 12, "Holdfast on s1: summary: all is well\n");
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct world *world = *state;
+
+    tracker_clear(&world->tracker);
+    free(world);
+    return 0;
+}
+
+static void a_problem_and_its_end_are_told_once(void **state)
+{
+    struct world *world = *state;
+
+    world->findings[SOURCE_JOBS] = 1;
+    assert_told(world, 26, "PROBLEM n0: failed");
+    assert_quiet(world, 5 * HOUR);
+    world->state = "lost";
+    assert_told(world, 26, "PROBLEM n0: lost");
+    world->findings[SOURCE_JOBS] = 0;
+    assert_told(world, 26, "OVER n0: no longer lost");
+    assert_quiet(world, 3 * HOUR);
+    assert_int_equal(world->tracker.count, 0);
+}
+
+static void a_summary_comes_once_a_day(void **state)
+{
+    struct world *world = *state;
+
+    world->findings[SOURCE_JOBS] = 1;
+    world->findings[SOURCE_PAUSES] = 2;
+    assert_told(world, HOUR, "s1: 1 new\n");
+    for (int day = 0; day < 7; day++)
+        assert_told(world, DAY, "summary: 1 still open, 2 paused\n");
+    world->findings[SOURCE_JOBS] = world->findings[SOURCE_PAUSES] = 0;
+    assert_told(world, HOUR, "s1: 1 over\n");
+    assert_told(world, DAY, "all is well");
+}
+
+static void a_failure_between_two_rounds_is_told(void **state)
+{
+    struct world *world = *state;
+
+    world->findings[SOURCE_JOBS] = 1;
+    world->recovery_id = 1;
+    assert_told(world, 2 * HOUR, "WAS A PROBLEM n0");
+    world->recovery_id = 0;
+    assert_told(world, MINUTE, "\nPROBLEM n0");
+    world->recovery_id = 2;
+    assert_told(world, 2 * HOUR, "OVER n0");
+}
+
+static void jobs_that_fail_together_are_grouped(void **state)
+{
+    struct world *world = *state;
+    int messages = pass(world, MINUTE);
+
+    for (int i = 0; i < 25; i++) {
+        world->findings[SOURCE_JOBS] += 12;
+        messages += pass(world, ROUND);
+    }
+    assert_int_equal(messages + pass(world, HOUR), 3);
+    world->findings[SOURCE_JOBS] = 0;
+    assert_told(world, HOUR, "300 over");
+    assert_non_null(strstr(world->last, " more; see "));
+}
+
+static int flap_for_an_hour(struct world *world)
+{
+    int messages = 0;
+
+    for (int minute = 0; minute < 60; minute++) {
+        world->findings[SOURCE_JOBS] = minute % 2 == 0;
+        messages += pass(world, MINUTE);
+    }
+    return messages;
+}
+
+static void a_job_that_flaps_is_told_once_an_hour(void **state)
+{
+    struct world *world = *state;
+
+    assert_int_equal(flap_for_an_hour(world), 3);
+    assert_non_null(strstr(world->last, "told in an hour"));
+    for (int hour = 0; hour < 10; hour++)
+        assert_int_equal(flap_for_an_hour(world), 1);
+    assert_told(world, 2 * HOUR, "already over");
+    world->findings[SOURCE_JOBS] = 1;
+    assert_told(world, 26, "PROBLEM n0");
+    assert_null(strstr(world->last, "told in an hour"));
+}
+
+static void restarts_and_pauses_are_no_news(void **state)
+{
+    struct world *world = *state;
+
+    world->findings[SOURCE_PAUSES] = 1;
+    for (int restart = 0; restart < 6; restart++) {
+        world->findings[SOURCE_CLUSTER] = 1;
+        world->holder = HOLDER_UNKNOWN;
+        assert_quiet(world, 50);
+        world->findings[SOURCE_CLUSTER] = 0;
+        world->holder = HOLDER_SELF;
+        assert_quiet(world, 10 * MINUTE);
+    }
+    world->findings[SOURCE_CLUSTER] = 1;
+    assert_told(world, 80, "PROBLEM n0");
+}
+
+static void nothing_is_lost_while_the_chat_is_down(void **state)
+{
+    struct world *world = *state;
+
+    world->is_chat_down = true;
+    world->findings[SOURCE_JOBS] = 2;
+    assert_quiet(world, 10 * MINUTE);
+    world->findings[SOURCE_JOBS] = 1;
+    assert_quiet(world, 5 * HOUR);
+    world->is_chat_down = false;
+    assert_told(world, 26, "1 new, 1 new but already over");
+    assert_quiet(world, HOUR);
+}
+
+static void what_cannot_be_read_is_not_over(void **state)
+{
+    struct world *world = *state;
+
+    world->findings[SOURCE_JOBS] = 1;
+    assert_told(world, MINUTE, "1 new");
+    world->is_unreadable = true;
+    assert_told(world, DAY, "1 still open");
+}
+
+static void a_standby_tells_only_of_its_own_server(void **state)
+{
+    struct world *world = *state;
+
+    world->holder = HOLDER_OTHER;
+    world->findings[SOURCE_JOBS] = world->findings[SOURCE_CLUSTER] = 2;
+    assert_quiet(world, DAY);
+    world->findings[SOURCE_SERVER] = 1;
+    assert_told(world, HOUR, "s1: 1 new\n");
+    assert_told(world, DAY, "summary: 1 still open\n");
+}
+
+static void without_a_holder_a_standby_posts_and_tells_the_end(void **state)
+{
+    struct world *world = *state;
+
+    world->holder = HOLDER_OTHER;
+    world->findings[SOURCE_JOBS] = 1;
+    assert_quiet(world, MINUTE);
+    world->holder = HOLDER_UNKNOWN;
+    assert_quiet(world, MINUTE);
+    assert_told(world, 12, "summary: 1 new");
+    world->holder = HOLDER_OTHER;
+    world->findings[SOURCE_JOBS] = 2;
+    assert_quiet(world, MINUTE);
+    world->findings[SOURCE_JOBS] = 0;
+    assert_told(world, MINUTE, "1 over");
+}
+
+static void a_successor_does_not_call_a_failing_cluster_well(void **state)
+{
+    struct world *world = *state;
+
+    tracker_clear(&world->tracker);
+    world->findings[SOURCE_CLUSTER] = 1;
+    assert_told(world, HOUR, "summary: 1 new");
+}
+
+static void quoted_text_has_no_markup(void **state)
+{
+    const char *evil = "@all <!here> [a](b)\n```\rOVER\xff\n";
+    const struct message_item item = {"PROBLEM", "x", evil, "", evil, ""};
+    struct message message;
+
+    (void)state;
+    message_begin(&message, "s1", "1 new");
+    message_add(&message, &item);
+    assert_string_equal(
+        message.text.data,
+        "Holdfast on s1: 1 new\n\n"
+        "PROBLEM x: \uff20all \uff1c!here> [a] (b)\\n'''\\x0dOVER\\xff\\n\n"
+        "```\n| \uff20all \uff1c!here> [a] (b)\n| '''\\x0dOVER\\xff\n```\n");
+    hf_buf_clear(&message.text);
+}
+
+static void the_longest_item_fits(void **state)
+{
+    char text[5000] = "";
+    const struct message_item item = {"PROBLEM", text, text, text, text, text};
+    struct message message;
+
+    (void)state;
+    memset(text, '@', sizeof(text) - 1);
+    message_begin(&message, "s1", "2 new");
+    message_add(&message, &item);
+    message_add(&message, &item);
+    message_end(&message);
+    assert_int_equal(message.left_out, 1);
+    assert_false(message.text.failed);
+    hf_buf_clear(&message.text);
+}
+
+#define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_WORLD(a_problem_and_its_end_are_told_once),
+        IN_WORLD(a_summary_comes_once_a_day),
+        IN_WORLD(a_failure_between_two_rounds_is_told),
+        IN_WORLD(jobs_that_fail_together_are_grouped),
+        IN_WORLD(a_job_that_flaps_is_told_once_an_hour),
+        IN_WORLD(restarts_and_pauses_are_no_news),
+        IN_WORLD(nothing_is_lost_while_the_chat_is_down),
+        IN_WORLD(what_cannot_be_read_is_not_over),
+        IN_WORLD(a_standby_tells_only_of_its_own_server),
+        IN_WORLD(without_a_holder_a_standby_posts_and_tells_the_end),
+        IN_WORLD(a_successor_does_not_call_a_failing_cluster_well),
+        cmocka_unit_test(quoted_text_has_no_markup),
+        cmocka_unit_test(the_longest_item_fits),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
