@@ -1,0 +1,78 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests that the loss of servers reaches a chat, and that a healthy hour posts no problem.
+# HF_HEALTHY_MINUTES shortens that hour.
+load ../hosts
+load chat
+
+declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
+
+poster() { on web1 'lockctl show local/holdfast:servers/notify --json' | grep -o '"s[123]"' | head -n 1 | tr -d '"'; }
+
+# The link goes first, so that the server can release nothing.
+kill_server() {
+    hub ip link set "vb-$1" down
+    on "$1" 'units=$(echo holdfast-{notify,arbiter,etcd}); systemctl kill -s KILL $units; systemctl stop $units'
+}
+revive_server() {
+    hub ip link set "vb-$1" up
+    on "$1" 'systemctl start --no-block holdfast-etcd holdfast-arbiter'
+}
+
+@test "one setting makes one server post" {
+    set_up_chat
+    sleep 15
+    [ "$(count_told summary)" = 1 ]
+}
+
+@test "the posting server dies with an untold failure; another tells both, and their ends" {
+    local dead
+    dead=$(poster)
+    echo 500 >"$D/backups/mode"
+    exits 1 '' web1 'lockrun --key=shop/prod/untold -- false'
+    within 60 test -e "$D/backups/refused"
+    kill_server "$dead"
+    rm "$D/backups/mode"
+    told 120 '^PROBLEM job shop/prod/untold'
+    told 180 "^PROBLEM server $dead"
+    revive_server "$dead"
+    on web1 'lockrun --key=shop/prod/untold -- true'
+    told 60 '^OVER job shop/prod/untold'
+    told 180 "^OVER server $dead"
+    told 120 '^OVER check members'
+    forget_messages
+}
+
+@test "the majority is lost with the posting server; the survivor tells that, and its end" {
+    local dead
+    dead=$(poster)
+    dead="$dead s$((${dead#s} % 3 + 1))"
+    for name in $dead; do kill_server "$name"; done
+    told 240 '^PROBLEM check majority'
+    for name in $dead; do revive_server "$name"; done
+    told 180 '^OVER check majority'
+    for name in $dead; do told 180 "^OVER server $name"; done
+    becomes_healthy
+    forget_messages
+}
+
+@test "a healthy hour with a deploy, a pause and an upgrade of the servers posts no problem" {
+    local end=$((SECONDS + 60 * ${HF_HEALTHY_MINUTES:-60}))
+    install_lines web1 '* * * * * true # job: often' '* * * * * true # job: paused'
+    on web1 'lockctl cron sync'
+    sleep 70
+    on s1 'lockctl freeze paused --until 12m --reason migration'
+    install_lines web1 '*/2 * * * * touch deployed # job: often' '* * * * * true # job: paused'
+    for name in s1 s2 s3; do
+        on $name 'before=$(systemctl show -P MainPID holdfast-notify)
+            dpkg -i packages/*.deb
+            systemctl is-active holdfast-notify
+            test "$(systemctl show -P MainPID holdfast-notify)" != "$before"'
+        within 180 is_healthy
+    done
+    told 120 '^PAUSED job shop/prod/paused.*migration'
+    sleep $((end - SECONDS))
+    on web1 'test -e deployed'
+    cat "$D/backups/posted"
+    [ "$(count_told 'PROBLEM|STILL OPEN')" = 0 ]
+}
