@@ -133,3 +133,14 @@ END
     ask PUT /v1/outputs/t/n/k "{\"token\":\"$token\",\"output\":\"\\u001b[2J\"}"
     ask GET /v1/outputs/t/n/k | grep -F '"output":"\\x1b[2J"'
 }
+
+@test "output is shown only while its class keeps it" {
+    echo "{keep_output: true, reserves: [pay/*], allow: [unix:$UID]}" >"$D/classes/pay.yaml"
+    arbiter_start
+    run lockrun --class pay --key pay/k --output-on-failure -- sh -c 'echo secret; exit 1'
+    ask GET /v1/outputs/pay/k | grep secret
+    rm "$D/classes/pay.yaml"
+    lockctl policy apply
+    answers 200 GET /v1/outputs/pay/k >"$D/shown"
+    lacks "$D/shown" secret
+}

@@ -36,17 +36,23 @@ static bool is_own_failure(const struct hf_op *op, const struct hf_job *job)
             strcmp(job->last.who.identity, request->caller.identity) == 0);
 }
 
-static void put_output(struct hf_op *op, struct hf_job *job)
+static bool keeps_output(const struct hf_op *op, const struct hf_job *job)
 {
     const struct hf_class *class =
         hf_policy_find_class(op->core, job->last.who.class_name);
+
+    return class && class->keep_output;
+}
+
+static void put_output(struct hf_op *op, struct hf_job *job)
+{
     const char *text = op->request->in.output.text;
 
     if (!is_own_failure(op, job)) {
         hf_op_finish(op, HF_ANSWER_NOT_HELD);
         return;
     }
-    if (!class || !class->keep_output) {
+    if (!keeps_output(op, job)) {
         hf_op_fail(op, HF_ERR_DENIED,
                    "the class %s keeps no output; see keep_output in "
                    "holdfast-class(5)",
@@ -83,7 +89,9 @@ static void handle_read(struct hf_op *op)
         return;
     }
     out->token = job.last.token;
-    memcpy(out->text, job.output, sizeof(out->text));
+    /* A class that was removed no longer hides its keys from anybody. */
+    if (keeps_output(op, &job))
+        memcpy(out->text, job.output, sizeof(out->text));
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
