@@ -72,6 +72,14 @@ enum hf_err hf_blob_write(struct hf_blob_store *store, const char *name,
                           const struct hf_buf *content, enum hf_blob_put how,
                           struct hf_error *error);
 
+/*
+ * Open the folder that contains the file `name`, below the open folder `top`.
+ * With `creates`, missing folders are made. No symbolic link is followed,
+ * because others may be able to write to a blob store. Returns a descriptor,
+ * which the caller closes, or -errno.
+ */
+int hf_blob_open_parent(int top, const char *name, bool creates);
+
 /* Set the error "cannot VERB it: ...", with the code that suits `errnum`. */
 enum hf_err hf_blob_fail(struct hf_error *error, int errnum, const char *verb);
 

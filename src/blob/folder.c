@@ -38,51 +38,81 @@ static int copy(int from, int to, size_t limit)
     return size ? errno : 0;
 }
 
+int hf_blob_open_parent(int top, const char *name, bool creates)
+{
+    const int flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+    int dir = openat(top, ".", flags);
+    const char *slash;
+
+    if (dir < 0)
+        return -errno;
+    for (; (slash = strchr(name, '/')); name = slash + 1) {
+        char part[PATH_MAX];
+        int errnum = 0;
+        int below = -1;
+
+        snprintf(part, sizeof(part), "%.*s", (int)(slash - name), name);
+        if (creates && mkdirat(dir, part, 0700) && errno != EEXIST)
+            errnum = errno;
+        else if (creates)
+            errnum = hf_sync_parent(dir, part);
+        if (!errnum && (below = openat(dir, part, flags)) < 0)
+            errnum = errno;
+        (void)close(dir);
+        if (errnum)
+            return -errnum;
+        dir = below;
+    }
+    return dir;
+}
+
+static const char *last_part(const char *name)
+{
+    const char *slash = strrchr(name, '/');
+
+    return slash ? slash + 1 : name;
+}
+
+static enum hf_err fail_to_reach(struct hf_error *error, int errnum,
+                                 const char *verb)
+{
+    if (errnum != ELOOP && errnum != ENOTDIR)
+        return hf_blob_fail(error, errnum, verb);
+    return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                        "cannot %s it: its path has a symbolic link, or a file "
+                        "in place of a folder; remove that",
+                        verb);
+}
+
 static enum hf_err folder_get(struct hf_blob_store *store, const char *name,
                               size_t limit, int fd, struct hf_error *error)
 {
-    int from =
-        openat(dirfd(dir_of(store)), name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    int errnum;
+    int dir = hf_blob_open_parent(dirfd(dir_of(store)), name, false);
+    int errnum = -dir;
+    int from = -1;
 
-    if (from < 0 && errno == ENOENT)
+    if (dir >= 0) {
+        from = openat(dir, last_part(name),
+                      O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        errnum = errno;
+        (void)close(dir);
+    }
+    if (from < 0 && errnum == ENOENT)
         return hf_error_set(error, HF_ERR_NOT_HELD, "it is missing");
     if (from < 0)
-        return hf_blob_fail(error, errno, "open");
+        return fail_to_reach(error, errnum, "open");
     errnum = copy(from, fd, limit);
     (void)close(from);
     return errnum ? hf_blob_fail(error, errnum, "read") : HF_ERR_OK;
 }
 
-/* Create the parent directories of `name`. Returns 0 or an errno. */
-static int make_parents(int dir, const char *name)
-{
-    int errnum = 0;
-
-    for (const char *slash = strchr(name, '/'); slash && !errnum;
-         slash = strchr(slash + 1, '/')) {
-        char path[PATH_MAX];
-
-        snprintf(path, sizeof(path), "%.*s", (int)(slash - name), name);
-        if (mkdirat(dir, path, 0700) && errno != EEXIST)
-            return errno;
-        errnum = hf_sync_parent(dir, path);
-    }
-    return errnum;
-}
-
-static enum hf_err folder_put(struct hf_blob_store *store, const char *name,
-                              int fd, enum hf_blob_put how,
-                              struct hf_error *error)
+static enum hf_err put_into(int dir, const char *name, mode_t mode, int fd,
+                            enum hf_blob_put how, struct hf_error *error)
 {
     int flags = how == HF_BLOB_CREATE ? HF_FILE_EXCLUSIVE : 0;
-    int dir = dirfd(dir_of(store));
-    int errnum = make_parents(dir, name);
     struct hf_temp_file file;
+    int errnum = hf_file_begin(&file, dir, name, mode);
 
-    if (!errnum)
-        errnum =
-            hf_file_begin(&file, dir, name, ((struct folder *)store)->mode);
     if (errnum)
         return hf_blob_fail(error, errnum, "create");
     errnum = copy(fd, file.fd, SIZE_MAX);
@@ -91,6 +121,21 @@ static enum hf_err folder_put(struct hf_blob_store *store, const char *name,
     else
         errnum = hf_file_commit(&file, flags | HF_FILE_DURABLE);
     return errnum ? hf_blob_fail(error, errnum, "write") : HF_ERR_OK;
+}
+
+static enum hf_err folder_put(struct hf_blob_store *store, const char *name,
+                              int fd, enum hf_blob_put how,
+                              struct hf_error *error)
+{
+    int dir = hf_blob_open_parent(dirfd(dir_of(store)), name, true);
+    enum hf_err err;
+
+    if (dir < 0)
+        return fail_to_reach(error, -dir, "create");
+    err = put_into(dir, last_part(name), ((struct folder *)store)->mode, fd,
+                   how, error);
+    (void)close(dir);
+    return err;
 }
 
 static enum hf_err folder_list(struct hf_blob_store *store, const char *after,

@@ -18,6 +18,11 @@ setup() {
     cat >"$D/bin/ssh" <<'END'
 #!/bin/bash
 while [[ $1 == -* ]]; do shift; done
+echo >>"$D/logins"
+case ${KILL_AT-} in
+"before:$(wc -l <"$D/logins")") exec kill -9 $PPID ;;
+"during:$(wc -l <"$D/logins")") set -- "$1" "kill -9 $PPID; ${*:2}" ;;
+esac
 M=$D/c/m${1: -1} sh -c "${*:2}"
 END
     cat >"$D/bin/systemctl" <<'END'
@@ -92,11 +97,18 @@ advance() { lockctl epoch advance --reason=test --yes --now "$@"; }
 restore() { lockctl cluster restore --yes --now "$@"; }
 is_clean() { [ -z "$(ls "$D/tmp")" ] && ! pgrep -f "$D/tmp/"; }
 
-# killed CALL:N COMMAND...: run COMMAND, and kill it at its Nth system call CALL. Fails if
-# it ends earlier.
+# killed POINT COMMAND...: run COMMAND, and kill it at POINT. Fails if it ends earlier.
+#   CALL:N              at its Nth system call CALL
+#   before:N, during:N  at its Nth login to a member
+#   writer:CALL         kill only its processes that write to a folder, at their first CALL
 killed() {
-    run strace -o /dev/null -E ASAN_OPTIONS=detect_leaks=0 \
-        -e "inject=${1%:*}:error=EIO:signal=KILL:when=${1#*:}" "${@:2}"
+    local strace=(strace -o /dev/null -E ASAN_OPTIONS=detect_leaks=0) kill=error=EIO:signal=KILL
+    : >"$D/logins"
+    case $1 in
+    before:* | during:*) run env KILL_AT="$1" "${@:2}" ;;
+    writer:*) run "${strace[@]}" -f -b execve -e "inject=${1#*:}:$kill" "${@:2}" ;;
+    *) run "${strace[@]}" -e "inject=${1%:*}:$kill:when=${1#*:}" "${@:2}" ;;
+    esac
     echo "at $1: $status: $output"
-    [ "$status" = 137 ]
+    [[ $status = 137 || ($1 = writer:* && $status = 69 && $output = *'has died'*) ]]
 }

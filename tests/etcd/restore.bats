@@ -357,10 +357,14 @@ restore_and_wake() {
     local point pid
     begin
     lockctl cluster snapshot
-    for point in wait4:2 sendfile:2 /^rename:{1,2,3}; do
-        killed "$point" lockctl cluster snapshot
-        exits 75 alive restore --dry-run # restore verifies the snapshot before it refuses
+    killed writer:/^rename lockctl cluster snapshot
+    exits 75 alive restore --dry-run # restore verifies the snapshot before it refuses
+    # lockctl waits for one process after each program that it runs and each file that it writes.
+    for ((point = 1; ; point++)); do
+        killed "wait4:$point" lockctl cluster snapshot || break
+        exits 75 alive restore --dry-run
     done
+    ((status == 0 && point > 7))
     printf '#!/bin/sh\ntouch $D/reached\nwhile kill -0 $PPID; do sleep 0.1; done\n' >"$D/bin/printenv"
     chmod +x "$D/bin/printenv"
     lockctl cluster drill --report="$D/report" 3>&- &
@@ -385,8 +389,8 @@ is_decided() {
 @test "a restore that is killed leaves the cluster served or sealed, and can be run again" {
     # By default, kill the restore at two points: when two of three members have the new
     # data, and just after the advance.
-    local point state value is_new points=(clone:12 clone:20)
-    [ "${HF_RESTORE_KILLS-}" != all ] || points=(clone:{7..21} wait4:{6,9,10,11} /^{,un}link:1)
+    local point state value is_new points=(before:9 before:13)
+    [ "${HF_RESTORE_KILLS-}" != all ] || points=(before:{4..16} during:{4,7,8,9} writer:/^link)
     begin 3
     lockctl cluster snapshot
     for point in "${points[@]}"; do
@@ -425,4 +429,16 @@ is_decided() {
     within 30 exits 1 't/n/old: overdue' lockctl jobs --check
     exits 1 'no job is known' lockctl jobs --check t/n/new
     exits 0 'forgot t/n/old' lockctl forget t/n/old
+}
+
+@test "no symbolic link in a blob store is followed" {
+    begin
+    mkdir "$D/private"
+    ln -s "$D/private" "$D/backup/main/snapshots"
+    exits 69 'symbolic link' lockctl cluster snapshot
+    rmdir "$D/private"
+    rm "$D/backup/main/snapshots"
+    lockctl cluster snapshot
+    ln -sf /dev/zero "$D"/backup/main/snapshots/*.db
+    exits 69 'symbolic link' lockctl cluster drill
 }

@@ -83,6 +83,8 @@ enum hf_err backup_claim_place(const char *place, const char *cluster,
             error, HF_ERR_UNAVAILABLE,
             "the cluster serves epoch %" PRIu32 ", but %s knows %" PRIu32
             ". If another cluster has replaced this one, stop this one. "
+            "If that was a rehearsal, choose a new place with lockctl cluster "
+            "backup. "
             "Otherwise run lockctl epoch advance --above=%" PRIu32,
             epoch, place, witnesses.highest, witnesses.highest);
     if (!is_dry_run && witnesses_record(&witnesses, epoch, error))
@@ -176,7 +178,7 @@ enum hf_err backup_send(const struct backup_setting *setting,
                         const struct snapshot *snapshot,
                         const struct scratch *scratch, struct hf_error *error)
 {
-    char folder[BLOB_URL_MAX + BLOB_NAME_SIZE];
+    char folder[BLOB_NAME_SIZE];
 
     if (backup_claim_place(setting->place, config->name, snapshot->store_id,
                            snapshot->epoch, false, error) ||
@@ -186,9 +188,9 @@ enum hf_err backup_send(const struct backup_setting *setting,
         return error->code;
     if (hf_blob_is_s3(setting->place))
         return HF_ERR_OK;
-    snprintf(folder, sizeof(folder), "%s/%s/backups/%s", setting->place,
-             config->name, snapshot->server);
-    return snapshot_prune(folder,
+    snprintf(folder, sizeof(folder), "%s/backups/%s/", config->name,
+             snapshot->server);
+    return snapshot_prune(setting->place, folder,
                           config->keep ? config->keep : CLUSTER_KEEP_DEFAULT,
                           snapshot->name, error);
 }

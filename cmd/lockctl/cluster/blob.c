@@ -2,96 +2,124 @@
 /* Reads and writes files in a blob store; see blob.h. */
 #include "cmd/lockctl/cluster/blob.h"
 
+#include <unistd.h>
+
+#include "cmd/lockctl/cluster/child.h"
+
 enum { RECORD_SIZE = 4096, MODE = 0600 };
+/* How long a folder may take for a small record, and for a snapshot. */
+enum { RECORD_LIMIT_S = 30, FILE_LIMIT_S = 600 };
 
-/* Initialises `sys` and opens the blob store. `sys` must live as long as the
- * store. Returns NULL after an error. */
-static struct hf_blob_store *open_store(struct hf_sys *sys, const char *url,
-                                        struct hf_error *error)
+/* One copy between the blob `name` and the file `fd`. */
+struct transfer {
+    const char *url;
+    const char *name;
+    int fd;
+    bool is_record;
+    bool is_put;
+    enum hf_blob_put how;
+};
+
+static enum hf_err copy(const void *argument, struct hf_error *error)
 {
+    const struct transfer *transfer = argument;
     struct hf_blob_store *store;
+    struct hf_sys sys;
+    enum hf_err err;
 
-    hf_sys_init_real(sys);
-    store = hf_blob_open(sys, url, MODE, error);
+    hf_sys_init_real(&sys);
+    store = hf_blob_open(&sys, transfer->url, MODE, error);
     if (!store)
-        hf_error_set(error, HF_ERR_UNAVAILABLE, "%s: %s", url, error->text);
-    return store;
-}
-
-/* Closes the store. Turns the operation's result `err` into one of the errors
- * that blob.h promises, and adds the file's name to the message. */
-static enum hf_err close_store(struct hf_blob_store *store, const char *url,
-                               const char *name, enum hf_err err,
-                               struct hf_error *error)
-{
+        return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s: %s", transfer->url,
+                            error->text);
+    if (transfer->is_put)
+        err = store->ops->put(store, transfer->name, transfer->fd,
+                              transfer->how, error);
+    else
+        err = store->ops->get(store, transfer->name,
+                              transfer->is_record ? RECORD_SIZE : SIZE_MAX,
+                              transfer->fd, error);
     store->ops->close(store);
     if (!err)
         return HF_ERR_OK;
     if (err != HF_ERR_NOT_HELD && err != HF_ERR_BUSY && err != HF_ERR_DAMAGED)
         err = HF_ERR_UNAVAILABLE;
-    return hf_error_set(error, err, "%s in %s: %s", name, url, error->text);
+    return hf_error_set(error, err, "%s in %s: %s", transfer->name,
+                        transfer->url, error->text);
+}
+
+/* A folder may be on a network mount whose server is gone. Any system call then
+ * blocks until its process is killed. Requests to S3 have their own limits. */
+static enum hf_err copy_in_time(const struct transfer *transfer,
+                                struct hf_error *error)
+{
+    if (hf_blob_is_s3(transfer->url))
+        return copy(transfer, error);
+    return child_call(copy, transfer, transfer->url,
+                      transfer->is_record ? RECORD_LIMIT_S : FILE_LIMIT_S,
+                      error);
 }
 
 enum hf_err blob_get(const char *url, const char *name, int fd,
                      struct hf_error *error)
 {
-    struct hf_sys sys;
-    struct hf_blob_store *store = open_store(&sys, url, error);
-    enum hf_err err;
+    const struct transfer transfer = {.url = url, .name = name, .fd = fd};
 
-    if (!store)
-        return error->code;
-    err = store->ops->get(store, name, SIZE_MAX, fd, error);
-    return close_store(store, url, name, err, error);
+    return copy_in_time(&transfer, error);
 }
 
 enum hf_err blob_put(const char *url, const char *name, int fd,
                      enum hf_blob_put how, struct hf_error *error)
 {
-    struct hf_sys sys;
-    struct hf_blob_store *store = open_store(&sys, url, error);
-    enum hf_err err;
+    const struct transfer transfer = {
+        .url = url, .name = name, .fd = fd, .is_put = true, .how = how};
 
-    if (!store)
-        return error->code;
-    err = store->ops->put(store, name, fd, how, error);
-    return close_store(store, url, name, err, error);
+    return copy_in_time(&transfer, error);
 }
 
 enum hf_err blob_read(const char *url, const char *name,
                       const struct hf_field *fields, void *record,
                       struct hf_error *error)
 {
-    struct hf_sys sys;
-    struct hf_blob_store *store = open_store(&sys, url, error);
-    struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
+    struct transfer transfer = {.url = url, .name = name, .is_record = true};
+    char text[RECORD_SIZE] = "";
     enum hf_err err;
+    ssize_t size;
 
-    if (!store)
+    if (child_memory_file("", 0, &transfer.fd, error))
         return error->code;
-    err = hf_blob_read(store, name, &text, error);
-    if (!err && hf_field_decode(fields, text.size ? text.data : "", text.size,
+    err = copy_in_time(&transfer, error);
+    size = pread(transfer.fd, text, sizeof(text), 0);
+    close(transfer.fd);
+    if (!err && hf_field_decode(fields, text, size > 0 ? (size_t)size : 0,
                                 record, error))
-        err = hf_error_set(error, HF_ERR_DAMAGED, "it is damaged: %s",
-                           error->text);
-    hf_buf_clear(&text);
-    return close_store(store, url, name, err, error);
+        return hf_error_set(error, HF_ERR_DAMAGED,
+                            "%s in %s: it is damaged: %s", name, url,
+                            error->text);
+    return err;
 }
 
 enum hf_err blob_write(const char *url, const char *name,
                        const struct hf_field *fields, const void *record,
                        enum hf_blob_put how, struct hf_error *error)
 {
-    struct hf_sys sys;
-    struct hf_blob_store *store = open_store(&sys, url, error);
+    struct transfer transfer = {.url = url,
+                                .name = name,
+                                .is_record = true,
+                                .is_put = true,
+                                .how = how};
     struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
     enum hf_err err;
 
-    if (!store)
-        return error->code;
-    (void)hf_field_encode(fields, record, &text);
-    (void)hf_buf_add(&text, "\n", 1);
-    err = hf_blob_write(store, name, &text, how, error);
+    if (hf_field_encode(fields, record, &text) || hf_buf_add(&text, "\n", 1))
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE, "%s in %s: out of memory",
+                           name, url);
+    else
+        err = child_memory_file(text.data, text.size, &transfer.fd, error);
     hf_buf_clear(&text);
-    return close_store(store, url, name, err, error);
+    if (err)
+        return err;
+    err = copy_in_time(&transfer, error);
+    close(transfer.fd);
+    return err;
 }

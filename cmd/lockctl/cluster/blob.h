@@ -4,6 +4,9 @@
  * which is a folder or an S3 bucket named by `url`. Each call opens the store
  * anew. New local files are readable only by their owner. Errors are
  * UNAVAILABLE unless noted otherwise, and their message names the file.
+ *
+ * A folder that hangs is given up after 30 s for a record, and after ten
+ * minutes for another file. A write may then still take effect.
  */
 #ifndef LOCKCTL_CLUSTER_BLOB_H
 #define LOCKCTL_CLUSTER_BLOB_H

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -62,6 +63,69 @@ static pid_t fork_and_exec(const struct child *child, const char *const *argv,
 pid_t child_start(const struct child *child, const char *const *argv)
 {
     return fork_and_exec(child, argv, child->out, child->out);
+}
+
+/* Reads the result of child_call's process from the pipe `fd`. */
+static enum hf_err await_result(pid_t pid, int fd, const char *what,
+                                int limit_s, struct hf_error *error)
+{
+    struct pollfd result = {.fd = fd, .events = POLLIN};
+    struct hf_error received;
+    int ready;
+
+    do
+        ready = poll(&result, 1, limit_s * 1000);
+    while (ready < 0 && errno == EINTR);
+    if (ready <= 0) {
+        /* Do not wait for it: some file systems delay even SIGKILL. */
+        (void)kill(pid, SIGKILL);
+        return hf_error_set(
+            error, HF_ERR_UNAVAILABLE,
+            "%s has not answered for %d s; is its file server down?", what,
+            limit_s);
+    }
+    (void)hf_wait_child(pid);
+    if (read(fd, &received, sizeof(received)) != sizeof(received))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the process that used %s has died", what);
+    if (received.code)
+        *error = received;
+    return received.code;
+}
+
+enum hf_err child_call(enum hf_err (*function)(const void *argument,
+                                               struct hf_error *error),
+                       const void *argument, const char *what, int limit_s,
+                       struct hf_error *error)
+{
+    pid_t parent = getpid();
+    enum hf_err err;
+    int ends[2];
+    pid_t pid;
+
+    if (pipe2(ends, O_CLOEXEC))
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "no pipe to use %s", what);
+    pid = fork();
+    if (pid == 0) {
+        struct hf_error result = {.code = HF_ERR_OK};
+
+        if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
+            _exit(126);
+        /* A child that hangs must not keep the reader of our output waiting. */
+        close(STDOUT_FILENO);
+        close(STDERR_FILENO);
+        result.code = function(argument, &result);
+        _exit(hf_write_all(ends[1], &result, sizeof(result)) != 0);
+    }
+    err = pid < 0 ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                       "no process to use %s", what)
+                  : HF_ERR_OK;
+    close(ends[1]);
+    if (!err)
+        err = await_result(pid, ends[0], what, limit_s, error);
+    close(ends[0]);
+    return err;
 }
 
 void child_stop(pid_t pid)

@@ -45,6 +45,15 @@ enum hf_err child_run(struct child *child, const char *const *argv,
 /* Starts a program without waiting for it. Its standard output and standard
  * error both go to `child->out`. Returns the pid, or -1. */
 pid_t child_start(const struct child *child, const char *const *argv);
+/*
+ * Calls `function` in a child process, and returns its error. The function can
+ * change files, but not the caller's memory. After `limit_s` seconds the child
+ * is killed, and the error is UNAVAILABLE and says that `what` does not answer.
+ */
+enum hf_err child_call(enum hf_err (*function)(const void *argument,
+                                               struct hf_error *error),
+                       const void *argument, const char *what, int limit_s,
+                       struct hf_error *error);
 /* Kills a child and waits for it. Does nothing unless `pid` is positive. */
 void child_stop(pid_t pid);
 /* Sets and returns an UNAVAILABLE error for the failed program `name`, with the

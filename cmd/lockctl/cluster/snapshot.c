@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -192,8 +193,8 @@ static int is_snapshot_file(const struct dirent *entry)
  * removed before its NAME.db. An interrupted run therefore leaves no NAME.json
  * whose NAME.db is missing.
  */
-enum hf_err snapshot_prune(const char *folder, size_t keep, const char *newest,
-                           struct hf_error *error)
+static enum hf_err prune_in(int dir, const char *folder, size_t keep,
+                            const char *newest, struct hf_error *error)
 {
     char oldest[NAME_LENGTH];
     enum hf_err err = HF_ERR_OK;
@@ -202,7 +203,7 @@ enum hf_err snapshot_prune(const char *folder, size_t keep, const char *newest,
     int count;
 
     memcpy(oldest, newest, NAME_LENGTH);
-    count = scandir(folder, &files, is_snapshot_file, alphasort);
+    count = scandirat(dir, ".", &files, is_snapshot_file, alphasort);
     if (count < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot list %s", folder);
@@ -211,9 +212,9 @@ enum hf_err snapshot_prune(const char *folder, size_t keep, const char *newest,
         int order = memcmp(name, oldest, NAME_LENGTH);
         char path[PATH_MAX];
 
-        snprintf(path, sizeof(path), "%s/%s", folder, name);
+        snprintf(path, sizeof(path), "%s%s", folder, name);
         if (kept == keep) {
-            if (order < 0 && unlink(path) && errno != ENOENT)
+            if (order < 0 && unlinkat(dir, name, 0) && errno != ENOENT)
                 err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                          "cannot remove %s", path);
         } else if (order <= 0 && !strcmp(name + NAME_LENGTH, ".json")) {
@@ -223,5 +224,24 @@ enum hf_err snapshot_prune(const char *folder, size_t keep, const char *newest,
         free(files[count]);
     }
     free(files);
+    return err;
+}
+
+enum hf_err snapshot_prune(const char *url, const char *folder, size_t keep,
+                           const char *newest, struct hf_error *error)
+{
+    int top = open(url, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int dir = top < 0 ? -errno : hf_blob_open_parent(top, folder, false);
+    char path[BLOB_URL_MAX + BLOB_NAME_SIZE];
+    enum hf_err err;
+
+    if (top >= 0)
+        close(top);
+    snprintf(path, sizeof(path), "%s/%s", url, folder);
+    if (dir < 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, -dir,
+                                  "cannot list %s", path);
+    err = prune_in(dir, path, keep, newest, error);
+    close(dir);
     return err;
 }

@@ -51,9 +51,10 @@ enum hf_err snapshot_store(const struct snapshot *snapshot,
                            const struct cluster_config *config,
                            struct hf_error *error);
 /* Keeps the snapshot or backup `newest` in `folder`, and the `keep` - 1 before
- * it, and removes the older ones. Errors: UNAVAILABLE. */
-enum hf_err snapshot_prune(const char *folder, size_t keep, const char *newest,
-                           struct hf_error *error);
+ * it, and removes the older ones. `folder` is relative to the blob store `url`,
+ * which is not a bucket, and ends with a slash. Errors: UNAVAILABLE. */
+enum hf_err snapshot_prune(const char *url, const char *folder, size_t keep,
+                           const char *newest, struct hf_error *error);
 /* If config->server is set, makes the servers that the snapshot has recorded
  * the members of `config`. Errors: DAMAGED. */
 enum hf_err snapshot_choose_members(const struct snapshot *snapshot,

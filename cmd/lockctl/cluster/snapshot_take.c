@@ -286,7 +286,7 @@ static enum hf_err publish(struct command *command, struct hf_error *error)
 {
     const struct cluster_config *config = &command->config;
     const struct snapshot *snapshot = &command->snapshot;
-    char folder[BLOB_URL_MAX + BLOB_NAME_SIZE];
+    char folder[BLOB_NAME_SIZE];
     enum hf_err err = HF_ERR_OK;
 
     if (snapshot_store(snapshot, config, error))
@@ -297,10 +297,9 @@ static enum hf_err publish(struct command *command, struct hf_error *error)
         err = HF_ERR_UNAVAILABLE;
     else if (!config->server)
         err = check_members(config, command->source, error);
-    snprintf(folder, sizeof(folder), "%s/%s/snapshots", config->snapshots,
-             config->name);
-    if (config->keep &&
-        snapshot_prune(folder, config->keep, snapshot->name, error))
+    snprintf(folder, sizeof(folder), "%s/snapshots/", config->name);
+    if (config->keep && snapshot_prune(config->snapshots, folder, config->keep,
+                                       snapshot->name, error))
         err = error->code;
     if (!err)
         err = stamp(command, "snapshot.stamp", error);
