@@ -7,8 +7,12 @@
 
 #include "arbiter/node/health.h"
 #include "base/duration.h"
+#include "base/words.h"
+
+#define SEE_LOST_SERVERS "see \"The lost servers come back\" in operations.md"
 
 enum {
+    MEETING_SHOWN_MS = 24 * 60 * 60 * 1000,
     SPACE_PERCENT = 60, /* new locks are refused at 80 % */
     /* etcd keeps old revisions for five minutes, so a trail that lags by more
      * than that loses changes. The alert takes three of them. */
@@ -33,7 +37,10 @@ static void report_seal(const struct shard *shard, struct hf_time now,
     const struct probe_report *report = probe_report(shard->probe);
     const char *cluster = shard->config.name;
 
-    if (report->checks.failed[0])
+    if (hf_begins_with(report->checks.failed, HF_CHECK_TWO_CLUSTERS))
+        hf_health_add(health, "seal", cluster, HF_CHECK_CRITICAL,
+                      SEE_LOST_SERVERS, "%s", why);
+    else if (report->checks.failed[0])
         hf_health_add(
             health, "seal", cluster, HF_CHECK_CRITICAL,
             "if lockctl cluster restore is running, wait: it opens the store "
@@ -133,6 +140,17 @@ static void check_members(const struct shard *shard, struct hf_health *health)
             hf_health_add(health, "members", cluster, level, remedy,
                           "etcd at %s did not", member->address);
     }
+}
+
+static void check_meeting(const struct shard *shard, struct hf_health *health)
+{
+    int64_t met_at_ms = shard_traits(shard)->status->met_at_ms;
+
+    if (met_at_ms && health->now_ms - met_at_ms < MEETING_SHOWN_MS)
+        hf_health_add(health, "members", shard->config.name, HF_CHECK_WARNING,
+                      SEE_LOST_SERVERS,
+                      "within the last day, servers that a restore had left "
+                      "out ran as a second cluster");
 }
 
 static void check_etcd_certificates(const struct shard *shard,
@@ -261,6 +279,7 @@ enum hf_err checks_run(const struct arbiter_node *node,
         }
         if (node->context.is_on_etcd) {
             check_members(shard, health);
+            check_meeting(shard, health);
             check_space(shard, health);
             check_etcd_certificates(shard, health);
         }

@@ -595,6 +595,9 @@ struct hf_store_checks {
     uint32_t members_agree;
 };
 
+/* `failed` begins with this if two etcd clusters have had the same store. */
+#define HF_CHECK_TWO_CLUSTERS "two-clusters: "
+
 /* What the last comparison of a cluster's data has shown of one member. */
 struct hf_store_member {
     char address[272]; /* HOST:PORT, as it is configured */
@@ -620,6 +623,9 @@ struct hf_store_status {
      * the list, and cannot update it while the cluster has no quorum. */
     const struct hf_store_member *members;
     size_t member_count;
+    /* When an arbiter met a cluster that a restore had replaced, in ms since
+     * 1970, or 0. A new epoch or a new number of members resets it. */
+    int64_t met_at_ms;
 };
 
 /*

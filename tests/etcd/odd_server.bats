@@ -129,7 +129,22 @@ restore_onto_survivor() {
     at b answers 503 GET /readyz
     etcd_member c 0
     within 60 at b lockrun --key=t/n/after -- true
-    lacks b.log sealing
+    within 60 doctor_says '^warning  members .*ran as a second cluster'
+}
+
+@test "lost servers whose epoch was advanced seal the restored store, until an advance above both" {
+    restore_onto_survivor
+    for member in 1 2; do etcd_member c $member; done
+    serve b --store="etcd:${etcd_urls#*,}"
+    within 60 at b lockctl epoch advance --now --yes --reason=outage --above=2000
+    stop b
+    serve b
+    within 60 doctor_says '^failure  seal .*two-clusters'
+    exits 69 two-clusters at b lockrun --key=t/n/other -- true
+    exits 0 'epoch 2002' at a lockctl epoch advance --now --yes --reason=met
+    within 60 at b lockrun --key=t/n/other -- true
+    touch end
+    wait $job || :
 }
 
 @test "lost servers that have sealed their old cluster follow the restored store too" {

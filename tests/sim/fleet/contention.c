@@ -575,7 +575,7 @@ void contention_run(struct fault *fault)
         (void)task_start(host.machine, run_thread, &threads[i]);
     }
     aim_begin_brief_mishaps(&fault->random);
-    interventions_run(&fault->random, host.machine, has_requests_left);
+    interventions_run(&fault->random, has_requests_left);
     is_over = true;
 }
 

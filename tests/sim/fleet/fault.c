@@ -21,6 +21,7 @@
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/roaming.h"
+#include "tests/sim/fleet/survivor.h"
 #include "tests/sim/fleet/task.h"
 #include "tests/sim/fleet/visitor.h"
 #include "tests/sim/fleet/workload.h"

@@ -13,6 +13,7 @@
 #include "tests/sim/fleet/contention.h"
 #include "tests/sim/fleet/fault.h"
 #include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/survivor.h"
 #include "tests/sim/fleet/verdict.h"
 #include "tests/sim/fleet/workload.h"
 
@@ -23,7 +24,7 @@
  */
 #define COOL_DOWN (75 * SECOND)
 #define SET_UP_LIMIT (60 * SECOND)
-#define CONTENTION_LIMIT (1000 * SECOND)
+#define ONLY_FAULT_LIMIT (1000 * SECOND)
 
 struct fleet fleet;
 
@@ -107,11 +108,12 @@ static void run_lines(void)
     world_run_until(world.now + fleet.plan.duration + COOL_DOWN);
 }
 
-static void run_contention(void)
+/* Run a plan whose only fault has its own clients and checks. */
+static void run_only_fault(bool (*is_over)(void))
 {
     faults_begin();
-    while (!contention_is_over()) {
-        if (world.now > CONTENTION_LIMIT)
+    while (!is_over()) {
+        if (world.now > ONLY_FAULT_LIMIT)
             verdict_fail("stuck",
                          "the fleet has not recovered from an intervention");
         world_run_until(world.now + 100 * MS);
@@ -133,7 +135,9 @@ void fleet_run(uint64_t parts, const char *folder)
         world_run_until(world.now + 100 * MS);
     }
     if (fleet.plan.is_contention)
-        run_contention();
+        run_only_fault(contention_is_over);
+    else if (plan_has(&fleet.plan, FAULT_SURVIVOR))
+        run_only_fault(survivor_is_over);
     else
         run_lines();
     verdict->simulated = world.now;

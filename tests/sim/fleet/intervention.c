@@ -2,10 +2,7 @@
 /* An operator who acts between the steps of operations; see intervention.h. */
 #include "tests/sim/fleet/intervention.h"
 
-#include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "tests/sim/fleet/answer.h"
 #include "tests/sim/fleet/http_client.h"
@@ -25,7 +22,6 @@ enum { REVISION_BUMP = 1000000 };
 static struct cluster *const cluster = &fleet.clusters[0];
 static struct hf_sim_random *generator;
 static struct etcd_data *first_snapshot;
-static struct machine *clients_machine;
 
 /* ---- steps that the interventions share ---- */
 
@@ -349,72 +345,7 @@ static void begin_another_store(void)
                      witness->machine->name);
 }
 
-/* Replace some members of a record. This consumes `changes`. */
-static void edit_record(struct etcd_data *data, const char *key,
-                        json_t *changes)
-{
-    const Hf__KeyValue *kv = etcd_data_get(data, key, etcd_data_revision(data));
-    json_t *record =
-        json_loadb((const char *)kv->value.data, kv->value.len, 0, NULL);
-    char *text;
-
-    hf_assert(json_object_update_new(record, changes) == 0);
-    text = json_dumps(record, JSON_COMPACT);
-    etcd_data_change(data, key, text);
-    free(text);
-    json_decref(record);
-}
-
-/* Write the records that a finished restore leaves in `restored`. */
-static void begin_epoch_in(struct cluster *restored, uint32_t epoch)
-{
-    edit_record(restored->data, RECORD_EPOCH,
-                json_pack("{s:i}", "epoch", (int)epoch));
-    edit_record(restored->data, RECORD_STORE,
-                json_pack("{s:i, s:i, s:o, s:[{s:o}]}", "epoch_min", (int)epoch,
-                          "log_ahead", -REVISION_BUMP, "cluster",
-                          json_sprintf("%" PRIu64, restored->id), "members",
-                          "id",
-                          json_sprintf("%" PRIu64, restored->members[0].id)));
-}
-
-/* Two members and an arbiter were given up as lost, and the store was restored
- * onto the third member. Now they come back. */
-static void return_after_restore(void)
-{
-    static struct cluster restored;
-    struct server *witness;
-    struct hf_epoch_info old, now;
-
-    if (cluster->member_count < MEMBERS_MAX)
-        return;
-    /* The checks of the clients know only the data of one cluster. */
-    machine_pause(clients_machine, 3600 * SECOND);
-    taps_resume();
-    witness = pick_witness();
-    while (!operator_show_epoch(witness, cluster, &old))
-        task_sleep(RETRY_AFTER);
-    SAY("restores onto one member, and then starts %s again",
-        witness->machine->name);
-    for_all_but(NULL, server_kill);
-    member_secede(&cluster->members[0], &restored,
-                  etcd_data_copy(cluster->data, 0));
-    begin_epoch_in(&restored, old.epoch + 1);
-    server_start(witness);
-    task_sleep(20 * SECOND);
-    while (!operator_show_epoch(witness, cluster, &now))
-        task_sleep(RETRY_AFTER);
-    if (now.epoch == old.epoch || now.sealed)
-        verdict_fail("undetected", "%s does not serve the restored store",
-                     witness->machine->name);
-    member_rejoin(&cluster->members[0], &restored);
-    if (operator_show_epoch(witness, cluster, &now))
-        verdict_fail("undetected", "%s has gone back to the old cluster",
-                     witness->machine->name);
-}
-
-void interventions_run(struct hf_sim_random *random, struct machine *clients,
-                       bool (*goes_on)(void))
+void interventions_run(struct hf_sim_random *random, bool (*goes_on)(void))
 {
     static void (*const repeated[])(void) = {
         freeze_another_key, advance_at_once, seal_for_a_while, restore_latest,
@@ -424,14 +355,13 @@ void interventions_run(struct hf_sim_random *random, struct machine *clients,
                                          raise_corruption_alarm,
                                          restore_without_witness,
                                          begin_another_store,
-                                         return_after_restore,
+
                                          roll_back,
                                          roll_back,
                                          roll_back};
     void (*chosen[2])(void);
 
     generator = random;
-    clients_machine = clients;
     chosen[0] = PICK(generator, repeated);
     chosen[1] = one_in(generator, 2) ? chosen[0] : PICK(generator, repeated);
     /* Let all arbiters join the roster in the store record. */

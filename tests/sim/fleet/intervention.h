@@ -13,9 +13,7 @@
 
 #include "tests/sim/fleet/world.h"
 
-/* Keep intervening in the current task, for as long as `goes_on` is true.
- * `clients` is the machine on which the contending threads run. */
-void interventions_run(struct hf_sim_random *random, struct machine *clients,
-                       bool (*goes_on)(void));
+/* Keep intervening in the current task, for as long as `goes_on` is true. */
+void interventions_run(struct hf_sim_random *random, bool (*goes_on)(void));
 
 #endif

@@ -160,6 +160,17 @@ bool operator_try_advance(const struct server *server,
                                                 .now = is_now});
 }
 
+bool operator_try_unwitnessed_advance(const struct server *server,
+                                      const struct cluster *cluster)
+{
+    struct hf_epoch_info epoch;
+
+    return operator_show_epoch(server, cluster, &epoch) &&
+           advance_epoch(server, cluster,
+                         (struct hf_advance_in){.revision = epoch.revision,
+                                                .unwitnessed = true});
+}
+
 static void advance_until_done(struct hf_sim_random *random,
                                const struct cluster *cluster, bool is_now)
 {

@@ -28,6 +28,9 @@ bool operator_show_epoch(const struct server *server,
 /* Try once to advance the epoch, with or without --now. True if it is done. */
 bool operator_try_advance(const struct server *server,
                           const struct cluster *cluster, bool is_now);
+/* The same without --now, by an operator who knows no earlier epoch. */
+bool operator_try_unwitnessed_advance(const struct server *server,
+                                      const struct cluster *cluster);
 
 /*
  * Change the key template or a quota of one lock class, and tell the arbiters

@@ -193,15 +193,18 @@ static size_t draw_kinds(struct hf_sim_random *random,
     return add_races(to, count);
 }
 
-static bool is_contention(void)
+/* Does `kind` replace all other parts of the plan? Without pins, it does so for
+ * one seed in `seeds`. */
+static bool is_only_fault(enum fault_kind kind, const char *stream,
+                          int64_t seeds)
 {
-    struct hf_sim_random random = world_random("contention", 0);
+    struct hf_sim_random random = world_random(stream, 0);
 
     for (size_t i = 0; i < pinned_fault_count; i++) {
-        if (pinned_faults[i] == FAULT_CONTENTION)
+        if (pinned_faults[i] == kind)
             return true;
     }
-    return !pinned_fault_count && one_in(&random, 4);
+    return !pinned_fault_count && one_in(&random, seeds);
 }
 
 static void make_contention(struct plan *plan)
@@ -215,6 +218,16 @@ static void make_contention(struct plan *plan)
     plan->fault_count = 1;
 }
 
+static void make_survivor(struct plan *plan)
+{
+    plan->server_count = plan->member_count = 3;
+    plan->cluster_count = 1;
+    plan->host_count = HOSTS_MAX;
+    plan->has_low_limits = false;
+    plan->faults[0] = draw_fault(plan, LINES_MAX, FAULT_SURVIVOR, 0);
+    plan->fault_count = 1;
+}
+
 void plan_draw(struct plan *plan, uint64_t parts)
 {
     struct hf_sim_random random = world_random("swarm", 0);
@@ -225,7 +238,11 @@ void plan_draw(struct plan *plan, uint64_t parts)
 
     *plan = (struct plan){0};
     draw_fleet(plan);
-    if (is_contention()) {
+    if (is_only_fault(FAULT_SURVIVOR, "survivor", 16)) {
+        make_survivor(plan);
+        return;
+    }
+    if (is_only_fault(FAULT_CONTENTION, "contention", 4)) {
         make_contention(plan);
         return;
     }

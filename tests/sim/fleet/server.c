@@ -240,7 +240,8 @@ static enum hf_err add_shard(struct server *server, size_t index,
         .prefix = server->settings == WRONG_PREFIX ? "/other/" : NULL,
         .compact_every = {fleet.plan.compact_every},
         .host = host};
-    struct cluster *cluster = &fleet.clusters[index];
+    struct cluster *cluster =
+        server->only_cluster ? server->only_cluster : &fleet.clusters[index];
     char path[PATH_MAX];
     struct shard_setup setup = {.config = server->options.shards,
                                 .trail_path = path};

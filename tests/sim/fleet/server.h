@@ -31,6 +31,8 @@ struct server {
     enum settings settings;
     /* The entry of fleet.classes whose file this server lacks, or NULL. */
     const struct hf_class *missing_class;
+    /* The cluster that a restore has told the arbiter to use, or NULL. */
+    struct cluster *only_cluster;
     /* How often the machine was replaced. This is part of its host name. */
     int replacements;
     /* Whether the disk has ever been wiped. */

@@ -60,6 +60,13 @@
  * never answer.
  */
 #define AGREE_LIMIT hf_span_ms(300)
+/*
+ * The limit for a handle that has just started, has been sealed, or has passed
+ * no round for ABSENCE. The store may have been restored elsewhere meanwhile,
+ * which only the comparison shows.
+ */
+#define AGREE_LIMIT_AFTER_ABSENCE hf_span_ms(2000)
+#define ABSENCE hf_span_ms(20000)
 
 /*
  * The buffer for building one call. It is enough for the longest key, or for
@@ -456,8 +463,12 @@ static bool shows_commit(const Hf__RangeResponse *range,
 
 static void compare_members(struct hf_etcd *etcd)
 {
+    bool was_absent = hf_time_reached(etcd->round.absent_at, etcd->now) &&
+                      !etcd->checks.failed[0];
+
     etcd->round.step = HF_STEP_AGREE;
-    etcd->round.at = hf_time_add(etcd->now, AGREE_LIMIT);
+    etcd->round.at = hf_time_add(
+        etcd->now, was_absent ? AGREE_LIMIT_AFTER_ABSENCE : AGREE_LIMIT);
     hf_etcd_comparison_start(etcd);
 }
 
@@ -627,6 +638,9 @@ struct hf_time hf_etcd_round_tick(struct hf_etcd *etcd)
         (is_due || !hf_etcd_comparison_is_running(etcd))) {
         round->step = HF_STEP_NONE;
         round->at = hf_time_add(etcd->now, ROUND_EVERY);
+        round->absent_at = etcd->checks.failed[0]
+                               ? etcd->now
+                               : hf_time_add(etcd->now, ABSENCE);
         etcd->is_ready = true;
         etcd->recheck_waiting |= etcd->waiting.first != NULL;
     } else if (round->step == HF_STEP_NONE && is_due) {

@@ -56,6 +56,12 @@ struct hf_etcd_round {
     uint64_t passed_on;
     uint64_t term; /* the Raft term of that round */
     struct hf_etcd_other_ids other_ids;
+    /* The handle has met an older cluster of the store (two_clusters.h), and
+     * has not yet noted that in the newer one. */
+    bool has_met;
+    /* Unless a round ends before this time, the next one waits longer for the
+     * comparison of the members. */
+    struct hf_time absent_at;
 
     /* The newest revision and our last put, as known when the round began. */
     uint64_t revision_seen;
@@ -72,6 +78,8 @@ struct hf_etcd_round {
     /* The contents of the store record that HF_STEP_BIND writes. */
     struct hf_store_identity identity;
     bool is_unused;
+    int64_t restored_at_ms;
+    int64_t met_at_ms;
     struct hf_etcd_seal seal;
     struct hf_roster roster;
 };

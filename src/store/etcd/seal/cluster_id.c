@@ -58,17 +58,3 @@ enum hf_err hf_etcd_check_cluster_id(struct hf_etcd *etcd, uint64_t expected,
         etcd, "it belongs to another cluster; if that has replaced ours,",
         error);
 }
-
-void hf_etcd_switch_cluster(struct hf_etcd *etcd, uint64_t successor)
-{
-    /* The successor's epoch may be the very one that the old cluster's seal
-     * demands. Remember that seal, so that the next round takes the epoch for
-     * its end, and does not look for our writes to the old cluster. */
-    if (etcd->checks.failed[0])
-        memcpy(etcd->last_seen.memory.failed, etcd->checks.failed,
-               sizeof(etcd->last_seen.memory.failed));
-    etcd->last_seen.memory.superseded_cluster = etcd->cluster;
-    etcd->last_seen.memory.cluster = successor;
-    hf_etcd_last_seen_save(etcd);
-    hf_etcd_require_round(etcd);
-}

@@ -33,10 +33,5 @@ struct hf_etcd_other_ids {
  */
 enum hf_err hf_etcd_check_cluster_id(struct hf_etcd *etcd, uint64_t expected,
                                      size_t members, struct hf_error *error);
-/*
- * Leave the connected cluster for good, and use the cluster `successor` from
- * now on. See hf_etcd_is_successor.
- */
-void hf_etcd_switch_cluster(struct hf_etcd *etcd, uint64_t successor);
 
 #endif

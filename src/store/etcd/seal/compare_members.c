@@ -29,7 +29,7 @@ enum { PAGE = 2000, KEY_SIZE = HF_STORE_KEY_BYTES_MAX + 8 };
 struct member {
     struct hf_grpc *grpc; /* NULL when this member is finished */
     struct hf_rpc call;
-    enum { CONNECTING, REVISION, KEYS, AGREES } step;
+    enum { CONNECTING, REVISION, KEYS, AGREES, SEALING } step;
     uint64_t id;
     bool is_of_other_cluster;
     struct hf_store_member result; /* set when this member is finished */
@@ -114,6 +114,16 @@ static void finish_member(struct hf_etcd_comparison *comparison,
     comparison->open--;
 }
 
+static void send_txn(struct hf_etcd *etcd, struct member *member,
+                     const Hf__TxnRequest *txn)
+{
+    hf_rpc_clear(&member->call);
+    hf_rpc_init(&member->call, "/etcdserverpb.KV/Txn", false);
+    (void)hf_rpc_pack(&member->call, &txn->base);
+    member->call.is_out_over = true;
+    hf_grpc_start(member->grpc, &member->call, etcd->now);
+}
+
 /*
  * Send the member its next read: first for its revision, and then for the page
  * of keys. Returns false if memory ran out.
@@ -156,13 +166,37 @@ static bool send_read(struct hf_etcd *etcd, struct member *member)
             (ProtobufCBinaryData){comparison->end_size, comparison->end};
         txn->success[txn->n_success++] = op;
     }
-    hf_rpc_clear(&member->call);
-    hf_rpc_init(&member->call, "/etcdserverpb.KV/Txn", false);
-    (void)hf_rpc_pack(&member->call, &txn->base);
+    send_txn(etcd, member, txn);
     hf_etcd_free(&memory);
-    member->call.is_out_over = true;
-    hf_grpc_start(member->grpc, &member->call, etcd->now);
     return true;
+}
+
+/*
+ * Seal the member's cluster, unless its store record is no longer `kv`. If that
+ * fails, the next comparison tries again. Returns false if memory ran out.
+ */
+static bool send_seal(struct hf_etcd *etcd, struct member *member,
+                      const Hf__KeyValue *kv)
+{
+    struct hf_build build = {.etcd = etcd, .left = 16 * HF_BUILD_OP};
+    ProtobufCBinaryData key, value;
+    void *memory = NULL;
+    Hf__TxnRequest *txn;
+
+    build.at = hf_etcd_alloc(&memory, build.left);
+    if (!build.at)
+        return false;
+    member->step = SEALING;
+    key = hf_build_key(&build, "store", (struct hf_bytes){0});
+    value = hf_etcd_sealed_value(&build, kv, HF_ETCD_REPLACED);
+    txn = hf_build_txn(&build, 1, 1, 0);
+    hf_build_if(&build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
+                HF__COMPARE_RESULT__COMPARE_EQUAL, (uint64_t)kv->mod_revision);
+    txn->success[txn->n_success++] = hf_build_put(&build, key, value, 0);
+    if (value.len)
+        send_txn(etcd, member, txn);
+    hf_etcd_free(&memory);
+    return value.len != 0;
 }
 
 static uint64_t digest_of(uint64_t digest, const Hf__RangeResponse *range)
@@ -229,21 +263,24 @@ static void compare_page(struct hf_etcd *etcd, struct member *member,
     comparison->agreeing++;
 }
 
-static void handle_other_cluster(struct hf_etcd *etcd, struct member *member,
+/* Returns true if another call was sent to the member. */
+static bool handle_other_cluster(struct hf_etcd *etcd, struct member *member,
                                  const Hf__TxnResponse *answer)
 {
     const Hf__RangeResponse *record = hf_etcd_range_at(answer, 0);
     const Hf__Header *header = answer->header;
+    struct hf_etcd_copy copy;
 
     member->is_of_other_cluster = true;
     if (record && record->n_kvs &&
-        hf_etcd_is_successor(etcd, header->cluster_id, record->kvs[0])) {
-        snprintf(etcd->notice, sizeof(etcd->notice),
-                 "the store was restored to %s, so its old cluster at %s is no "
-                 "longer used: stop that etcd, or add its server again",
-                 hf_grpc_member(member->grpc), hf_grpc_member(etcd->grpc));
-        hf_etcd_switch_cluster(etcd, header->cluster_id);
-        return;
+        hf_etcd_read_copy(etcd, header->cluster_id, record->kvs[0], &copy)) {
+        enum hf_etcd_meeting meeting =
+            hf_etcd_meet(etcd, &copy, hf_grpc_member(member->grpc));
+
+        if (meeting != HF_ETCD_SWITCHED)
+            hf_grpc_avoid(etcd->grpc, header->cluster_id, header->member_id);
+        return meeting == HF_ETCD_SEAL_OTHER &&
+               send_seal(etcd, member, record->kvs[0]);
     }
     snprintf(etcd->notice, sizeof(etcd->notice),
              "etcd at %s belongs to another cluster than %s: correct the "
@@ -259,10 +296,11 @@ static void handle_other_cluster(struct hf_etcd *etcd, struct member *member,
     } else {
         hf_grpc_avoid(etcd->grpc, header->cluster_id, header->member_id);
     }
+    return false;
 }
 
 /*
- * Handle the end of a member's call. Returns true if another read was sent, and
+ * Handle the end of a member's call. Returns true if another call was sent, and
  * false if this member is finished.
  */
 static bool handle_answer(struct hf_etcd *etcd, struct member *member,
@@ -271,7 +309,7 @@ static bool handle_answer(struct hf_etcd *etcd, struct member *member,
     const Hf__TxnResponse *answer = NULL;
     const char *address = hf_grpc_member(member->grpc);
 
-    if (member->call.end != HF_RPC_ANSWERED)
+    if (member->call.end != HF_RPC_ANSWERED || member->step == SEALING)
         return false;
     /* A member forgets our login token when it restarts, so log in again in the
      * next round of checks (cluster.h). */
@@ -283,8 +321,8 @@ static bool handle_answer(struct hf_etcd *etcd, struct member *member,
     if (!answer || !answer->header)
         return false;
     if (answer->header->cluster_id != etcd->cluster)
-        handle_other_cluster(etcd, member, answer);
-    else if ((uint64_t)answer->header->revision < etcd->comparison->revision)
+        return handle_other_cluster(etcd, member, answer);
+    if ((uint64_t)answer->header->revision < etcd->comparison->revision)
         hf_etcd_seal(etcd, "agreement: %.47s lacks changes that %.47s has",
                      address, hf_grpc_member(etcd->grpc));
     else if (member->step == REVISION)

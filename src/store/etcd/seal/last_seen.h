@@ -41,9 +41,12 @@ struct hf_etcd_memory {
      * members. The id is 0 while the store is unknown or unused. */
     uint64_t cluster;
     uint32_t members;
+    int64_t restored_at_ms; /* of that cluster; see struct hf_etcd_copy */
     /* The id of a cluster that was still running when the store had been
      * restored into another one, or 0. That cluster is never used again. */
     uint64_t superseded_cluster;
+    /* The store in `cluster` is sealed, because another cluster has it too. */
+    bool is_one_of_two;
     char
         prefix[HF_ETCD_PREFIX_MAX + 1]; /* "" in the file of an older release */
     uint32_t open_epoch; /* the last epoch that was seen without a seal */

@@ -20,6 +20,7 @@
 #include <sys/param.h>
 
 #include "base/field.h"
+#include "base/words.h"
 #include "store/etcd/lease/lease.h"
 #include "store/etcd/pb.h"
 #include "store/etcd/seal/cluster.h"
@@ -44,6 +45,11 @@ struct record {
     bool is_unused;
     uint8_t secret[HF_ETCD_SECRET_SIZE];
     uint64_t cluster;
+    /* When the data came into this cluster, in ms since 1970, or 0 if it has
+     * never been restored. It rises with each restore, even if a clock is
+     * wrong. */
+    int64_t restored_at_ms;
+    int64_t met_at_ms; /* see struct hf_store_status */
     /* The difference between etcd's applied Raft index and etcd's revision, at
      * the time when this record was written. The difference only grows, because
      * the log also has entries that create no revision, such as grants of
@@ -77,6 +83,8 @@ static const struct hf_field fields[] = {
     HF_FIELD_AS("unused", struct record, is_unused, BOOL, OPTIONAL),
     HF_FIELD(struct record, secret, HEX, ALWAYS),
     HF_FIELD(struct record, cluster, DECIMAL, ALWAYS),
+    HF_FIELD(struct record, restored_at_ms, I64, OPTIONAL),
+    HF_FIELD(struct record, met_at_ms, I64, OPTIONAL),
     HF_FIELD(struct record, log_ahead, I64, ALWAYS),
     HF_FIELD_AS("failed", struct record, seal.failed, TEXT, OPTIONAL),
     HF_FIELD_AS("witness", struct record, seal.last_seen, U32, OPTIONAL),
@@ -113,6 +121,21 @@ static enum hf_err decode_record(const Hf__KeyValue *kv, struct record *record,
     return err;
 }
 
+static ProtobufCBinaryData encode_record(struct hf_build *build,
+                                         const struct record *record)
+{
+    ProtobufCBinaryData value = {0, NULL};
+    struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
+
+    if (!hf_field_encode(fields, record, &text)) {
+        value.data = hf_build_take(build, text.size);
+        value.len = text.size;
+        memcpy(value.data, text.data, text.size);
+    }
+    hf_buf_clear(&text);
+    return value;
+}
+
 ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
                                            uint32_t epoch_min)
 {
@@ -121,12 +144,11 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
         .version = RECORD_VERSION,
         .identity = etcd->last_seen.memory.identity,
         .cluster = etcd->cluster,
+        .restored_at_ms = etcd->round.restored_at_ms,
         .log_ahead = etcd->log_ahead,
         .members = (struct hf_etcd_member *)(uintptr_t)etcd->members,
         .member_count = etcd->member_count,
     };
-    ProtobufCBinaryData value = {0, NULL};
-    struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
     struct hf_roster roster = etcd->round.roster;
 
     memcpy(record.secret, etcd->secret, sizeof(record.secret));
@@ -141,17 +163,30 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
     } else {
         record.identity = etcd->round.identity;
         record.seal = etcd->round.seal;
+        record.met_at_ms = etcd->round.met_at_ms;
         record.is_unused = etcd->round.is_unused;
     }
     record.arbiters = roster.entries;
     record.arbiter_count = roster.count;
     record.arbiters_seen = roster.count_seen;
-    if (!hf_field_encode(fields, &record, &text)) {
-        value.data = hf_build_take(build, text.size);
-        value.len = text.size;
-        memcpy(value.data, text.data, text.size);
-    }
-    hf_buf_clear(&text);
+    return encode_record(build, &record);
+}
+
+ProtobufCBinaryData hf_etcd_sealed_value(struct hf_build *build,
+                                         const Hf__KeyValue *kv,
+                                         const char *failed)
+{
+    ProtobufCBinaryData value = {0, NULL};
+    struct hf_error ignored;
+    struct record record;
+
+    if (decode_record(kv, &record, &ignored))
+        return value;
+    snprintf(record.seal.failed, sizeof(record.seal.failed), "%s", failed);
+    record.seal.last_seen = record.identity.epoch_min++;
+    record.is_unused = false;
+    value = encode_record(build, &record);
+    clear_record(&record);
     return value;
 }
 
@@ -264,22 +299,22 @@ static enum hf_err check_other_store(const struct hf_etcd *etcd,
         file ? file->path : "");
 }
 
-bool hf_etcd_is_successor(const struct hf_etcd *etcd, uint64_t cluster,
-                          const Hf__KeyValue *kv)
+bool hf_etcd_read_copy(const struct hf_etcd *etcd, uint64_t cluster,
+                       const Hf__KeyValue *kv, struct hf_etcd_copy *copy)
 {
-    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     struct hf_error ignored;
     struct record record;
-    bool is_successor;
+    bool is_copy;
 
     if (decode_record(kv, &record, &ignored))
         return false;
-    is_successor = record.cluster == cluster && !record.seal.failed[0] &&
-                   is_same_store(etcd, &record) &&
-                   record.identity.epoch_min > memory->open_epoch &&
-                   record.identity.epoch_min >= memory->identity.epoch_min;
+    is_copy = record.cluster == cluster && is_same_store(etcd, &record);
+    *copy = (struct hf_etcd_copy){.cluster = cluster,
+                                  .restored_at_ms = record.restored_at_ms,
+                                  .epoch_min = record.identity.epoch_min,
+                                  .is_sealed = record.seal.failed[0] != '\0'};
     clear_record(&record);
-    return is_successor;
+    return is_copy;
 }
 
 /* ---- verdicts ------------------------------------------------------------ */
@@ -315,6 +350,13 @@ void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
     vsnprintf(failed, sizeof(failed), format, arguments);
     va_end(arguments);
     remember_seal(etcd, failed, 0);
+    hf_etcd_require_round(etcd);
+}
+
+void hf_etcd_seal_above(struct hf_etcd *etcd, uint32_t epoch,
+                        const char *failed)
+{
+    remember_seal(etcd, failed, epoch);
     hf_etcd_require_round(etcd);
 }
 
@@ -444,10 +486,15 @@ static bool remember_cluster(struct hf_etcd_memory *memory,
                              const struct record *record)
 {
     uint64_t cluster = record->is_unused ? 0 : record->cluster;
-    bool has_changed =
-        memory->cluster != cluster || memory->members != record->member_count;
+    bool is_one_of_two =
+        hf_begins_with(record->seal.failed, HF_CHECK_TWO_CLUSTERS);
+    bool has_changed = memory->is_one_of_two != is_one_of_two ||
+                       memory->cluster != cluster ||
+                       memory->members != record->member_count;
 
     memory->cluster = cluster;
+    memory->is_one_of_two = is_one_of_two;
+    memory->restored_at_ms = record->restored_at_ms;
     memory->members = (uint32_t)record->member_count;
     return has_changed;
 }
@@ -504,6 +551,25 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     etcd->checks.last_seen_here = memory->open_epoch;
     etcd->checks.last_seen_sealer = seal->last_seen;
     etcd->checks.members = (uint32_t)etcd->member_count;
+    etcd->status.met_at_ms = record->met_at_ms;
+    etcd->round.has_met = false;
+}
+
+/* Choose the two times of the store record that is written next. */
+static void plan_times(struct hf_etcd *etcd, const struct record *record)
+{
+    int64_t now_ms = etcd->sys->wall(etcd->sys).ns / 1000000;
+    int64_t last_ms =
+        MAX(record->restored_at_ms, etcd->last_seen.memory.restored_at_ms);
+    struct hf_etcd_round *round = &etcd->round;
+
+    round->restored_at_ms = record->cluster == etcd->cluster
+                                ? record->restored_at_ms
+                                : MAX(now_ms, last_ms + 1);
+    round->met_at_ms =
+        record->member_count == etcd->member_count ? record->met_at_ms : 0;
+    if (round->has_met && !round->met_at_ms)
+        round->met_at_ms = now_ms;
 }
 
 static enum hf_etcd_verdict evaluate_record(struct hf_etcd *etcd,
@@ -522,11 +588,16 @@ static enum hf_etcd_verdict evaluate_record(struct hf_etcd *etcd,
          * store a second time. */
         hf_etcd_last_seen_save(etcd);
     }
+    /* An operator has added this arbiter's server to the other cluster. */
+    if (memory->is_one_of_two && memory->cluster != etcd->cluster &&
+        is_same_store(etcd, record))
+        hf_etcd_take_seal_along(etcd);
     memcpy(etcd->secret, record->secret, sizeof(etcd->secret));
     etcd->round.identity = record->identity;
     etcd->round.is_unused = record->is_unused;
     etcd->round.seal = record->seal;
     take_roster(&etcd->round.roster, record);
+    plan_times(etcd, record);
     if (memory->failed[0] &&
         record->identity.epoch_min < memory->identity.epoch_min) {
         plan_seal(etcd);
@@ -540,6 +611,7 @@ static enum hf_etcd_verdict evaluate_record(struct hf_etcd *etcd,
         return HF_ETCD_VERDICT_WRITE;
     }
     if (sign_roster(etcd) || (etcd->round.needs_barrier && !etcd->has_alarm) ||
+        record->met_at_ms != etcd->round.met_at_ms ||
         record->member_count != etcd->member_count ||
         common_members(etcd, record) != etcd->member_count)
         return HF_ETCD_VERDICT_WRITE;
@@ -584,6 +656,7 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
     forget_unused_store(etcd, NULL);
     round->identity.epoch_min = HF_FIRST_EPOCH_ETCD;
     round->is_unused = true;
+    round->restored_at_ms = round->met_at_ms = 0;
     round->seal = (struct hf_etcd_seal){.last_seen = 0};
     round->roster = (struct hf_roster){.count = 0};
     if (memory->identity.epoch_min && !memory->failed[0])

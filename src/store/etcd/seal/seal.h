@@ -12,6 +12,7 @@
 
 #include "store/etcd/pb.h"
 #include "store/etcd/seal/last_seen.h"
+#include "store/etcd/seal/two_clusters.h"
 
 /* The part of the store record that describes a seal. */
 struct hf_etcd_seal {
@@ -39,10 +40,10 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
                                             struct hf_error *error);
 /*
  * Returns whether `kv`, the store record of the other cluster `cluster`, shows
- * that an operator has restored our store there and has started a later epoch.
+ * that an arbiter has used our store there. If so, fills in `copy`.
  */
-bool hf_etcd_is_successor(const struct hf_etcd *etcd, uint64_t cluster,
-                          const Hf__KeyValue *kv);
+bool hf_etcd_read_copy(const struct hf_etcd *etcd, uint64_t cluster,
+                       const Hf__KeyValue *kv, struct hf_etcd_copy *copy);
 /*
  * Seal the store, unless it is sealed already. The formatted text must have the
  * form "CHECK: what was found". The seal is saved in the state file at once,
@@ -50,6 +51,10 @@ bool hf_etcd_is_successor(const struct hf_etcd *etcd, uint64_t cluster,
  */
 void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Seal the store, even if it is sealed already, until an epoch above `epoch`
+ * begins. */
+void hf_etcd_seal_above(struct hf_etcd *etcd, uint32_t epoch,
+                        const char *failed);
 /*
  * Returns whether a transaction that starts `epoch` must also write the store
  * record. That is so if the transaction raises epoch_min, lifts a seal, or
@@ -63,5 +68,12 @@ bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch);
  */
 ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
                                            uint32_t epoch_min);
+/*
+ * Build the value that seals another cluster, whose store record `kv` has no
+ * seal, with the check `failed`. The value is empty if memory ran out.
+ */
+ProtobufCBinaryData hf_etcd_sealed_value(struct hf_build *build,
+                                         const Hf__KeyValue *kv,
+                                         const char *failed);
 
 #endif

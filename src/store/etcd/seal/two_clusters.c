@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Leaves one of two clusters of a store in service; see two_clusters.h. */
+#include "store/etcd/seal/two_clusters.h"
+
+#include <stdio.h>
+
+#include "store/etcd/seal/seal.h"
+#include "store/etcd/state.h"
+
+#define EPOCH_WAS_USED                                                         \
+    HF_CHECK_TWO_CLUSTERS                                                      \
+    "the cluster that this one has replaced may have used its "                \
+    "epoch, or a higher one"
+
+static bool is_newer(const struct hf_etcd_copy *one,
+                     const struct hf_etcd_copy *other)
+{
+    if (one->restored_at_ms != other->restored_at_ms)
+        return one->restored_at_ms > other->restored_at_ms;
+    /* Version 0.10.0 did not record the time of a restore. */
+    return !one->is_sealed &&
+           one->epoch_min > other->epoch_min - other->is_sealed;
+}
+
+void hf_etcd_take_seal_along(struct hf_etcd *etcd)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+
+    snprintf(memory->failed, sizeof(memory->failed), EPOCH_WAS_USED);
+}
+
+static void switch_to(struct hf_etcd *etcd, const struct hf_etcd_copy *newer,
+                      const char *address)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+
+    snprintf(etcd->notice, sizeof(etcd->notice),
+             "the store was restored to %s, so its old cluster at %s is no "
+             "longer used: stop that etcd, or add its server again",
+             address, hf_grpc_member(etcd->grpc));
+    hf_etcd_take_seal_along(etcd);
+    if (!newer->is_sealed)
+        memory->superseded_cluster = etcd->cluster;
+    memory->cluster = newer->cluster;
+    etcd->round.has_met = true;
+    hf_etcd_last_seen_save(etcd);
+    hf_etcd_require_round(etcd);
+    hf_grpc_leave(etcd->grpc, "a restore has replaced its cluster", etcd->now);
+}
+
+static enum hf_etcd_meeting meet_newer(struct hf_etcd *etcd,
+                                       const struct hf_etcd_copy *own,
+                                       const struct hf_etcd_copy *newer,
+                                       const char *address)
+{
+    /* Seal first, because that also stops the arbiters that cannot reach the
+     * newer cluster. The round that writes the seal meets that cluster again.
+     */
+    if (!own->is_sealed) {
+        hf_etcd_seal(etcd, HF_ETCD_REPLACED);
+        return HF_ETCD_STAY;
+    }
+    /* The restore has not finished, so the operator may yet give it up. */
+    if (newer->is_sealed && newer->epoch_min >= own->epoch_min)
+        return HF_ETCD_STAY;
+    switch_to(etcd, newer, address);
+    return HF_ETCD_SWITCHED;
+}
+
+static void meet_older(struct hf_etcd *etcd, const struct hf_etcd_copy *own,
+                       const struct hf_etcd_copy *older)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    /* The epoch_min of a sealed store has not been used yet. */
+    uint32_t used = older->epoch_min - older->is_sealed;
+
+    etcd->round.has_met |= !older->is_sealed;
+    if (used >= own->epoch_min) {
+        hf_etcd_seal_above(etcd, used, EPOCH_WAS_USED);
+    } else if (!own->is_sealed &&
+               memory->superseded_cluster != older->cluster) {
+        memory->superseded_cluster = older->cluster;
+        hf_etcd_last_seen_save(etcd);
+    }
+}
+
+enum hf_etcd_meeting hf_etcd_meet(struct hf_etcd *etcd,
+                                  const struct hf_etcd_copy *other,
+                                  const char *address)
+{
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    const struct hf_etcd_copy own = {.restored_at_ms = memory->restored_at_ms,
+                                     .epoch_min = memory->identity.epoch_min,
+                                     .is_sealed =
+                                         etcd->checks.failed[0] != '\0'};
+
+    /* A seal must be written first. The next round compares the members again.
+     */
+    if (memory->failed[0])
+        return HF_ETCD_STAY;
+    if (is_newer(other, &own))
+        return meet_newer(etcd, &own, other, address);
+    if (!is_newer(&own, other))
+        return HF_ETCD_STAY;
+    meet_older(etcd, &own, other);
+    return other->is_sealed ? HF_ETCD_STAY : HF_ETCD_SEAL_OTHER;
+}
