@@ -664,7 +664,7 @@ static enum hf_err try_promoting(void *context, struct hf_error *error)
         own->name);
 }
 
-static enum hf_err ask_arbiter(void *context, struct hf_error *error)
+static enum hf_err ask_arbiter(void *is_sealed, struct hf_error *error)
 {
     static const struct arbiter_options options = {.listen = SOCKET};
     struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW};
@@ -672,11 +672,11 @@ static enum hf_err ask_arbiter(void *context, struct hf_error *error)
     struct hf_sys sys;
     enum hf_err err;
 
-    (void)context;
     hf_sys_init_real(&sys);
     if (arbiter_connect(&options, &sys, &transport, error))
         return error->code;
     err = hf_call(&sys, transport, &request, error);
+    *(bool *)is_sealed = request.out.epoch.sealed;
     transport->ops->close(transport);
     hf_request_clear(&request);
     if (err)
@@ -684,8 +684,22 @@ static enum hf_err ask_arbiter(void *context, struct hf_error *error)
     return err;
 }
 
+/* A server without a snapshot could not be restored as the survivor. A failure
+ * does not undo the join: the folder of the backups may just not be mounted. */
+static void take_first_snapshot(struct join *join)
+{
+    struct hf_error ignored;
+
+    if (program_run(&join->output,
+                    ARGV("systemctl", "start", "holdfast-snapshot"), &ignored))
+        printf("The first snapshot or backup has failed; see journalctl -u "
+               "holdfast-snapshot.\n");
+}
+
 static enum hf_err apply_changes(struct join *join, struct hf_error *error)
 {
+    bool is_sealed = true;
+
     if (write_files(join, error) ||
         (join->has_old_data && move_old_data(join, error)))
         return error->code;
@@ -705,7 +719,11 @@ static enum hf_err apply_changes(struct join *join, struct hf_error *error)
     if (members_await(try_promoting, join, "etcd to copy the data", WAIT_S,
                       error))
         return error->code;
-    return members_await(ask_arbiter, NULL, "the arbiter", WAIT_S, error);
+    if (members_await(ask_arbiter, &is_sealed, "the arbiter", WAIT_S, error))
+        return error->code;
+    if (!is_sealed)
+        take_first_snapshot(join);
+    return HF_ERR_OK;
 }
 
 static enum hf_err check_and_plan(struct join *join, const char *path,

@@ -229,6 +229,12 @@ static const struct hf_opt unpack_options[] = {
 };
 
 static const struct hf_opt restore_options[] = {
+    OPT(identity, TEXT, .names = "identity", .argument = "FILE", .least = 1,
+        .most = 1024, .offer = HF_OFFER_FILE,
+        .summary = "Use a newer backup, with the private key in FILE.",
+        .help = "If a server that is left out has sent a backup that is newer "
+                "than this server's snapshot, restore that backup, with the "
+                "private key in FILE.")
     OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
         .most = 31,
         .summary = "Use this snapshot instead of the newest.",

@@ -75,6 +75,28 @@ load restore
     cmp "$D/backup/main/snapshots/newest.json" "$D/newest"
 }
 
+@test "a restore stays sealed while the members that it has left out have a majority" {
+    local pid status=0
+    begin 3
+    lockctl cluster snapshot
+    arbiter_stop
+    all stop
+    etcd_urls=$(option 0 listen-client-urls) serve
+    setting longest_ttl 5m
+    lockctl cluster restore --yes m0 2>"$D/out" 3>&- &
+    pid=$!
+    pids+=("$pid")
+    within 120 grep 'then waiting' "$D/out"
+    for member in 1 2; do M=$D/c/m$member systemctl start; done
+    wait "$pid" || status=$?
+    [ "$status" = 75 ]
+    exits 75 'the old cluster is back' restore m0
+    exits 69 sealed lockrun --key=t/n/k -- true
+    for member in 1 2; do M=$D/c/m$member systemctl stop; done
+    restore m0
+    job
+}
+
 @test "the dry run of a restore says how long the restore will wait" {
     begin
     lockctl cluster snapshot

@@ -82,7 +82,7 @@ is_forgotten() { on "$1" "! grep -w $2 /var/lib/holdfast-arbiter/servers"; }
     local services='holdfast-etcd holdfast-arbiter'
     on s1 'systemctl start holdfast-snapshot'
     for name in s2 s3 s4; do on $name "systemctl stop $services"; done
-    on s1 'systemctl stop holdfast-etcd; lockctl cluster restore --yes --now s1'
+    on s1 'systemctl stop holdfast-etcd; lockctl cluster restore --yes --now --unwitnessed s1'
     on s1 'systemd-run -d -u kept lockrun -w 60 --key=jobs/kept -- sh -c "touch kept; sleep 1000"'
     within 60 on s1 'test -e kept'
     for name in s2 s3 s4; do on $name "systemctl start --no-block $services"; done

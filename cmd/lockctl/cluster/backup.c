@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -197,6 +198,20 @@ enum hf_err backup_send(const struct backup_setting *setting,
 
 /* ---- fetching ------------------------------------------------------------ */
 
+enum hf_err backup_describe_newest(const struct cluster_config *config,
+                                   const char *server,
+                                   struct snapshot *snapshot,
+                                   struct hf_error *error)
+{
+    char file[BLOB_NAME_SIZE];
+
+    if (server)
+        file_of(config->name, server, "newest", "json", file);
+    else
+        newest_of(config->name, file);
+    return snapshot_read(snapshot, config->backups, file, config->name, error);
+}
+
 /* Copies the private key into a file in memory, because age needs it twice, and
  * it may come from a pipe. */
 static enum hf_err read_identity(const char *path, int *fd,
@@ -282,7 +297,7 @@ enum hf_err backup_fetch(struct backup *backup, struct snapshot *snapshot,
     file_of(backup->cluster, snapshot->server, snapshot->name, DATA, file);
     if (child_memory_file("", 0, &backup->files.fd, error) ||
         fetch_part(backup, &backup->files, FILES, identity, scratch, error) ||
-        scratch_open(scratch, "snapshot", &snapshot->fd, error) ||
+        scratch_open(scratch, "backup", &snapshot->fd, error) ||
         fetch_part(backup, snapshot, DATA, identity, scratch, error) ||
         snapshot_verify(snapshot, backup->place, file, error))
         err = error->code;
@@ -297,6 +312,29 @@ enum hf_err backup_run_step(const struct backup *backup, const char *step,
 
     return child_run(
         &child, CHILD_ARGV("sh", "-c", server_files_script, "sh", step), error);
+}
+
+enum hf_err backup_read_config(const struct backup *backup,
+                               const struct scratch *scratch,
+                               struct cluster_config *config,
+                               struct hf_error *error)
+{
+    struct child child = {.in = backup->files.fd, .explains_first = true};
+    char path[SCRATCH_PATH_SIZE];
+    enum hf_err err;
+
+    if (scratch_open(scratch, "clusters", &child.out, error))
+        return error->code;
+    err = child_run(
+        &child, CHILD_ARGV("sh", "-c", server_files_script, "sh", "clusters"),
+        error);
+    close(child.out);
+    if (err)
+        return err;
+    snprintf(path, sizeof(path), "%s/clusters", scratch->path);
+    if (setenv("HOLDFAST_CLUSTERS", path, 1))
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    return cluster_config_read(config, backup->cluster, error);
 }
 
 void backup_text(const struct backup *backup, struct hf_buf *to)

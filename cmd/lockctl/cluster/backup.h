@@ -41,6 +41,13 @@ enum hf_err backup_send(const struct backup_setting *setting,
                         const struct snapshot *snapshot,
                         const struct scratch *scratch, struct hf_error *error);
 
+/* Reads the description of the newest backup of `server`, or of any server if
+ * that is NULL, from config->backups. Errors: those of snapshot_read. */
+enum hf_err backup_describe_newest(const struct cluster_config *config,
+                                   const char *server,
+                                   struct snapshot *snapshot,
+                                   struct hf_error *error);
+
 /* A backup to fetch. The caller sets the strings, which are borrowed, and
  * leaves the rest zero. */
 struct backup {
@@ -65,6 +72,13 @@ enum hf_err backup_fetch(struct backup *backup, struct snapshot *snapshot,
 /* Runs a step of server_files.sh on the fetched files. Errors: UNAVAILABLE. */
 enum hf_err backup_run_step(const struct backup *backup, const char *step,
                             struct hf_error *error);
+/* Reads the clusters.yaml of the fetched files, which replaces that of this
+ * machine for the rest of the process. Errors: UNAVAILABLE; those of
+ * cluster_config_read. */
+enum hf_err backup_read_config(const struct backup *backup,
+                               const struct scratch *scratch,
+                               struct cluster_config *config,
+                               struct hf_error *error);
 /* Appends a line that describes the fetched files. */
 void backup_text(const struct backup *backup, struct hf_buf *to);
 /* Adds the member "backup" to the open JSON object. */

@@ -99,8 +99,11 @@ static void print(const struct command *command, struct lockctl *ctl)
         (void)hf_buf_add_str(&ctl->out, "Both would be installed here.\n");
     else
         (void)hf_buf_add_str(
-            &ctl->out, "Both are installed. Continue with \"Restore after "
-                       "losing all servers\" in operations.md.\n");
+            &ctl->out,
+            "Both are installed. Continue with \"Restore after "
+            "losing all servers\" in operations.md.\n"
+            "If this is a rehearsal, stop here and use lockctl cluster drill: "
+            "a restore would end the backups of the real cluster.\n");
 }
 
 int lockctl_cluster_unpack(struct lockctl *ctl)

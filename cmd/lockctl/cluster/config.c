@@ -381,12 +381,13 @@ enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
     const char *argv[16] = {"etcdctl"};
     size_t count = 1;
 
-    for (size_t i = 0; i < config->member_count; i++) {
+    if (member)
+        snprintf(urls, sizeof(urls), "%s", member->client);
+    for (size_t i = 0; !member && i < config->member_count; i++) {
         size_t size = strlen(urls);
 
-        if (!member || member == &config->members[i])
-            snprintf(urls + size, sizeof(urls) - size, "%s%s", size ? "," : "",
-                     config->members[i].client);
+        snprintf(urls + size, sizeof(urls) - size, "%s%s", size ? "," : "",
+                 config->members[i].client);
     }
     for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
         if (!options[i][1])

@@ -65,18 +65,52 @@ static enum hf_err fetch_backup(struct drill *drill, struct hf_error *error)
     return backup_run_step(&drill->backup, "compare", error);
 }
 
-static enum hf_err fetch_snapshot(struct drill *drill, struct hf_error *error)
+static enum hf_err fetch_on_server(struct drill *drill, struct hf_error *error)
 {
     const struct lockctl_options *options = &drill->ctl->options;
 
-    if (cluster_config_read(&drill->config, options->cluster, error) ||
-        scratch_init(&drill->scratch, error))
+    if (cluster_config_read(&drill->config, options->cluster, error))
         return error->code;
     backup_setting_add_witness(&drill->config);
-    if (options->identity
-            ? fetch_backup(drill, error)
-            : snapshot_fetch(&drill->snapshot, &drill->config,
-                             options->snapshot, &drill->scratch, error))
+    if (options->identity)
+        return fetch_backup(drill, error);
+    return snapshot_fetch(&drill->snapshot, &drill->config, options->snapshot,
+                          &drill->scratch, error);
+}
+
+/* Rehearses the loss of all servers: the operands are those of `lockctl cluster
+ * unpack`, and nothing else of the cluster is used. */
+static enum hf_err fetch_on_spare_machine(struct drill *drill,
+                                          struct hf_error *error)
+{
+    const struct lockctl *ctl = drill->ctl;
+
+    if (ctl->opts.operand_count != 3 || !ctl->options.identity)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "give PLACE, CLUSTER, SERVER and --identity, as "
+                            "for cluster unpack");
+    drill->backup = (struct backup){.place = ctl->opts.operands[0],
+                                    .cluster = ctl->opts.operands[1],
+                                    .server = ctl->opts.operands[2],
+                                    .name = ctl->options.snapshot,
+                                    .identity = ctl->options.identity};
+    if (backup_fetch(&drill->backup, &drill->snapshot, &drill->scratch,
+                     error) ||
+        backup_read_config(&drill->backup, &drill->scratch, &drill->config,
+                           error))
+        return error->code;
+    /* The server's own witness is lost with it. */
+    if (drill->config.has_default_witnesses)
+        drill->config.witnesses[0] = drill->backup.place;
+    return HF_ERR_OK;
+}
+
+static enum hf_err fetch_snapshot(struct drill *drill, struct hf_error *error)
+{
+    if (scratch_init(&drill->scratch, error))
+        return error->code;
+    if (drill->ctl->opts.operand_count ? fetch_on_spare_machine(drill, error)
+                                       : fetch_on_server(drill, error))
         return error->code;
     if (snapshot_choose_members(&drill->snapshot, &drill->config, error))
         return error->code;
@@ -146,7 +180,7 @@ static enum hf_err advance(struct drill *drill, struct hf_error *error)
 
     witnesses_read(&copy, &cluster->config, false);
     if (witnesses_record(&copy, drill->witnesses.highest, error) ||
-        epoch_reopen(&cluster->ctl, &cluster->config, &drill->snapshot, 0,
+        epoch_reopen(&cluster->ctl, &cluster->config, &drill->snapshot, 0, NULL,
                      &drill->epoch, error))
         return error->code;
     err = lockctl_call(&cluster->ctl, &list, error);

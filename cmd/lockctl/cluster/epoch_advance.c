@@ -21,6 +21,7 @@
 #include "client/call.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_show.h"
+#include "cmd/lockctl/cluster/left_out.h"
 #include "cmd/lockctl/cluster/move.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
@@ -52,6 +53,7 @@ struct advancing {
     /* In a restore, the highest epoch that the witnesses knew while the cluster
      * was down, or 0. */
     uint32_t lost_epoch;
+    const struct left_out *left_out; /* NULL except in a restore */
 };
 
 /*
@@ -248,6 +250,25 @@ static enum hf_err fail_overtaken(uint32_t epoch, struct hf_error *error)
                         epoch);
 }
 
+/* A restored cluster must not open beside the old one. */
+static enum hf_err check_left_out(const struct advancing *advancing,
+                                  struct hf_error *error)
+{
+    const char *name = advancing->left_out
+                           ? left_out_find_majority(advancing->left_out)
+                           : NULL;
+
+    if (!name)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_BUSY,
+        "the old cluster is back: %s answers, and has a majority. The restored "
+        "cluster stays sealed. To keep the old one, which has the newer data, "
+        "see \"The lost servers come back\" in operations.md. Otherwise stop "
+        "etcd on the servers that are left out, and run this again",
+        name);
+}
+
 static void print_progress(struct lockctl *ctl, struct hf_time end)
 {
     struct hf_span left = hf_time_since(end, ctl->sys.steady(&ctl->sys));
@@ -277,6 +298,8 @@ static enum hf_err wait_for_lost_leases(const struct advancing *advancing,
             continue;
         if (is_overtaken(advancing, &now))
             return fail_overtaken(now.epoch, error);
+        if (check_left_out(advancing, error))
+            return error->code;
         print_progress(advancing->ctl, end);
         next = hf_time_add(sys->steady(sys), PROGRESS_EVERY);
     }
@@ -312,8 +335,14 @@ static enum hf_err call_advance(struct advancing *advancing, struct hf_time end,
             return fail_overtaken(now.epoch, error);
         }
         was_overtaken = is_overtaken(advancing, &now);
-        if (!was_overtaken)
-            print_progress(ctl, end);
+        if (was_overtaken)
+            continue;
+        if (check_left_out(advancing, error) &&
+            !hf_call_wait(sys, ctl->transport, request, sys->steady(sys))) {
+            hf_call_cancel(sys, ctl->transport, request);
+            return error->code;
+        }
+        print_progress(ctl, end);
     }
     if (request->answer == HF_ANSWER_FAILED) {
         *error = request->error;
@@ -338,6 +367,8 @@ static enum hf_err reserve_next_epoch(struct advancing *advancing,
         return HF_ERR_OK;
     if (!advancing->ctl->options.is_now &&
         wait_for_lost_leases(advancing, end, error))
+        return error->code;
+    if (check_left_out(advancing, error))
         return error->code;
     advancing->advance.in.advance.above = next - 1;
     return witnesses_reserve(&advancing->witnesses, next, error);
@@ -603,6 +634,7 @@ static enum hf_err reopen(struct advancing *advancing,
 enum hf_err epoch_reopen(struct lockctl *ctl,
                          const struct cluster_config *config,
                          const struct snapshot *snapshot, uint32_t lost_epoch,
+                         const struct left_out *left_out,
                          struct hf_epoch_info *info, struct hf_error *error)
 {
     struct advancing advancing;
@@ -611,6 +643,7 @@ enum hf_err epoch_reopen(struct lockctl *ctl,
     init(&advancing, ctl);
     advancing.config = config;
     advancing.lost_epoch = lost_epoch;
+    advancing.left_out = left_out;
     /* Our own advance must choose an epoch above `lost_epoch`, even if the
      * witness that knew `lost_epoch` has failed since. */
     if (ctl->options.above.number < lost_epoch)

@@ -9,6 +9,7 @@
 #include "cmd/lockctl/lockctl.h"
 
 struct cluster_config;
+struct left_out;
 struct snapshot;
 
 /* Describes the person who runs lockctl, as "UID (NAME) on HOST", for the
@@ -23,11 +24,13 @@ void epoch_describe_operator(char to[HF_HOST_SIZE]);
  *
  * `lost_epoch` is the highest epoch that the witnesses knew while the cluster
  * was down, or 0 if that is not known. Errors: those of an advance; NOT_HELD if
- * somebody else has started an epoch that may have been used before.
+ * somebody else has started an epoch that may have been used before; BUSY if
+ * the servers in `left_out`, which may be NULL, have a majority.
  */
 enum hf_err epoch_reopen(struct lockctl *ctl,
                          const struct cluster_config *config,
                          const struct snapshot *snapshot, uint32_t lost_epoch,
+                         const struct left_out *left_out,
                          struct hf_epoch_info *info, struct hf_error *error);
 
 #endif

@@ -17,8 +17,9 @@
 #include "base/file.h"
 #include "base/hex.h"
 #include "cli/phrase.h"
-#include "cmd/lockctl/cluster/backup_setting.h"
+#include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
+#include "cmd/lockctl/cluster/left_out.h"
 #include "cmd/lockctl/cluster/scratch.h"
 #include "cmd/lockctl/cluster/scripts.h"
 #include "cmd/lockctl/cluster/witness.h"
@@ -213,7 +214,12 @@ struct command {
     /* The same with the members that the cluster had. They differ from those of
      * `config` only if the operands name other ones. */
     struct cluster_config former;
+    /* Only the servers of the snapshot's time. An interrupted restore has
+     * already replaced the list from which `former` is made. */
+    struct cluster_config at_snapshot;
+    struct left_out left_out;
     struct snapshot snapshot;
+    bool is_backup; /* The snapshot is from the backup of another server. */
     struct scratch scratch;
     struct witnesses witnesses;
     struct hf_epoch_info epoch;
@@ -309,6 +315,7 @@ static enum hf_err check_cluster_is_down(struct command *command,
 {
     enum hf_err err = cluster_config_epoch(
         &command->config, command->restore.ctl, &command->epoch, error);
+    const char *name;
 
     if (!err)
         return refuse_live_cluster("the arbiter", "can read it", error);
@@ -318,6 +325,9 @@ static enum hf_err check_cluster_is_down(struct command *command,
     if (command->restore.ctl->opts.operand_count &&
         check_no_member_answers(&command->former, "a former member", error))
         return error->code;
+    name = left_out_find_majority(&command->left_out);
+    if (name)
+        return refuse_live_cluster(name, "has a majority", error);
     return check_no_member_answers(&command->config, "a member", error);
 }
 
@@ -376,7 +386,88 @@ static enum hf_err choose_members(struct command *command,
                             "this server, %s, would not be a member; name it "
                             "too, or run the restore on one of the others",
                             config->server);
+    command->at_snapshot.server = config->server;
+    if (snapshot_choose_members(&command->snapshot, &command->at_snapshot,
+                                error))
+        return error->code;
+    command->left_out =
+        (struct left_out){.restored = config, .snapshot = &command->snapshot};
+    left_out_add(&command->left_out, &command->former);
+    left_out_add(&command->left_out, &command->at_snapshot);
     return HF_ERR_OK;
+}
+
+/* A server's own folder knows only the epochs that this server has seen. The
+ * others may have begun a later one, if they were a majority without it. */
+static enum hf_err check_has_other_witness(const struct command *command,
+                                           struct hf_error *error)
+{
+    const struct lockctl_options *options = &command->restore.ctl->options;
+    const struct cluster_config *config = &command->config;
+
+    if (!config->server || !config->has_default_witnesses ||
+        config->backups[0] || hf_blob_is_s3(config->snapshots) ||
+        2 * config->member_count >= command->former.member_count ||
+        options->is_unwitnessed || options->above.number)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_UNAVAILABLE,
+        "without backups, nothing shows whether the lost servers went on "
+        "without %s, so tokens could fall and revocations be lost. Nothing was "
+        "changed. If %s ran until they were lost, add --unwitnessed. Otherwise "
+        "give the highest epoch that may have been used with --above",
+        config->server, config->server);
+}
+
+static enum hf_err use_backup(struct command *command,
+                              const struct snapshot *newer,
+                              struct hf_error *error)
+{
+    struct backup backup = {.place = command->config.backups,
+                            .cluster = command->config.name,
+                            .server = newer->server,
+                            .name = newer->name,
+                            .identity = command->restore.ctl->options.identity};
+    enum hf_err err;
+
+    lockctl_note("using the backup %s of %s", newer->name, newer->server);
+    snapshot_clear(&command->snapshot);
+    err = backup_fetch(&backup, &command->snapshot, &command->scratch, error);
+    backup_clear(&backup);
+    command->is_backup = true;
+    return err ? err : restore_plan(&command->restore, error);
+}
+
+/* Only the operator may choose between this server's snapshot and a newer
+ * backup. The snapshot may lack a revocation, and the backup may be forged. */
+static enum hf_err consider_backups(struct command *command,
+                                    struct hf_error *error)
+{
+    const struct lockctl_options *options = &command->restore.ctl->options;
+    const struct snapshot *own = &command->snapshot;
+    struct snapshot newer;
+
+    if (options->snapshot || !command->left_out.count)
+        return HF_ERR_OK;
+    if (left_out_find_backup(&command->left_out, &newer, error)) {
+        if (!options->is_unwitnessed)
+            return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                                "a newer backup may exist: %s. To do without "
+                                "it, add --snapshot=%s",
+                                error->text, own->name);
+        lockctl_note("a newer backup may exist: %s", error->text);
+    }
+    if (!newer.name[0])
+        return HF_ERR_OK;
+    if (options->identity)
+        return use_backup(command, &newer, error);
+    return hf_error_set(
+        error, HF_ERR_UNAVAILABLE,
+        "the backup %s of %s is newer than this server's snapshot %s, which "
+        "may lack revocations and other changes. Nothing was changed. To "
+        "restore the backup, add --identity with its private key. To restore "
+        "the snapshot, add --snapshot=%s",
+        newer.name, newer.server, own->name, own->name);
 }
 
 /* Fetches the snapshot, and performs all checks that change nothing. */
@@ -405,7 +496,13 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
      */
     if (!command->is_resumed)
         command->restore.lost_epoch = command->witnesses.highest;
-    return witnesses_check(&command->witnesses, error);
+    if (witnesses_check(&command->witnesses, error))
+        return error->code;
+    if (command->is_resumed)
+        return HF_ERR_OK;
+    if (check_has_other_witness(command, error))
+        return error->code;
+    return consider_backups(command, error);
 }
 
 /* Appends how long the restore waits for the old leases to expire. We know only
@@ -447,14 +544,10 @@ static void print_plan(const struct command *command, struct hf_buf *to)
                             member->data,
                             member->ssh ? member->ssh : "this machine");
     }
-    for (size_t i = 0; i < command->former.member_count; i++) {
-        const char *name = command->former.members[i].name;
-
-        if (!cluster_config_member(config, name))
-            (void)hf_buf_printf(
-                to, "left out  %s: it must never run with its old data again\n",
-                name);
-    }
+    for (size_t i = 0; i < command->left_out.count; i++)
+        (void)hf_buf_printf(
+            to, "left out  %s: it must never run with its old data again\n",
+            command->left_out.members[i]->name);
     (void)hf_buf_printf(
         to,
         "\n%s\nThe revision rises to %" PRIu64 ". Members are started with: %s"
@@ -587,6 +680,10 @@ static enum hf_err perform_restore(struct command *command,
     const struct restore *restore = &command->restore;
     enum hf_err err;
 
+    /* If this restore is interrupted, the next one must find the same data. */
+    if (command->is_backup &&
+        snapshot_store(&command->snapshot, &command->config, error))
+        return error->code;
     if (!command->is_resumed) {
         lockctl_note("unpacking %s on each member", command->snapshot.name);
         if (restore_install(restore, error))
@@ -595,7 +692,8 @@ static enum hf_err perform_restore(struct command *command,
     if (start_cluster(command, error))
         return error->code;
     err = epoch_reopen(restore->ctl, &command->config, &command->snapshot,
-                       restore->lost_epoch, &command->epoch, error);
+                       restore->lost_epoch, &command->left_out, &command->epoch,
+                       error);
     /* NOT_HELD means that somebody else has changed the epoch record or
      * reserved an epoch. Call check_origin in that case too: if another restore
      * was the cause, we report that restore instead of NOT_HELD. */
@@ -657,7 +755,8 @@ static int run(struct command *command, struct lockctl *ctl)
     if (is_real && perform_restore(command, &error)) {
         int status = lockctl_fail(&error);
 
-        /* BUSY means that another restore has taken over. */
+        /* BUSY means that another restore has taken over, or that the old
+         * cluster is back. */
         if (error.code != HF_ERR_BUSY)
             lockctl_note(
                 "the restore is not finished: fix that, and run it again");

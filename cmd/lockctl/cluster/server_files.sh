@@ -44,6 +44,12 @@ step_compare() {
     done
 }
 
+# Checks that no file is missing, and prints clusters.yaml.
+step_clusters() {
+    require_complete
+    print_packed $settings/clusters.yaml
+}
+
 # Checks that the files can be installed, and that no server would be overwritten.
 step_inspect() {
     [ "$(id -u)" = 0 ] || fail 'this command needs root'
