@@ -10,12 +10,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/epochs.h"
 #include "api/wire.h"
 #include "arbiter/config/config.h"
 #include "arbiter/dispatch/acquire.h"
 #include "arbiter/dispatch/enrollment.h"
 #include "arbiter/dispatch/route.h"
 #include "arbiter/identity/identity.h"
+#include "base/hex.h"
 
 struct dispatcher *dispatch_new(const struct dispatch_modules *modules)
 {
@@ -93,6 +95,44 @@ static bool asks_unused_store(const struct dispatcher *dispatcher,
            policy_require(dispatcher->policy, error) == HF_ERR_SEALED;
 }
 
+/*
+ * Refuse an ACQUIRE whose host has seen a higher epoch of the shard's store.
+ * Our epoch may just be a few seconds old, so the error is one that clients
+ * retry. It does not let a job run without its lock.
+ */
+static enum hf_err check_host_epoch(const struct pending_request *pending,
+                                    struct hf_error *error)
+{
+    const char *header =
+        hf_http_header(pending->exchange->request, HF_EPOCHS_HEADER);
+    struct probe *probe = pending->shard->probe;
+    const struct probe_report *report = probe_report(probe);
+    struct hf_epochs epochs = {.count = 0};
+    uint8_t store_id[HF_EPOCHS_ID_SIZE];
+    unsigned int seen;
+
+    if (!header)
+        return HF_ERR_OK;
+    if (!hf_unhex(report->store_id, sizeof(store_id), store_id)) {
+        /* Either the store is empty, or we have not read its epoch yet. */
+        probe_refresh(probe);
+        return report->is_sealed ? HF_ERR_OK : probe_check(probe, false, error);
+    }
+    hf_epochs_parse(&epochs, header, strlen(header));
+    seen = hf_epochs_find(&epochs, store_id);
+    if (seen <= report->epoch)
+        return HF_ERR_OK;
+    probe_refresh(probe);
+    if (report->is_sealed && probe_check(probe, false, error))
+        return hf_error_set(error, HF_ERR_SUSPENDED, "%s", error->text);
+    return hf_error_set(error, HF_ERR_SUSPENDED,
+                        "this host has seen epoch %u, but the arbiter serves "
+                        "%u. Unless a restore has replaced its cluster, run "
+                        "lockctl epoch advance --above=%u there; see \"A host "
+                        "has seen a higher epoch\" in operations.md",
+                        seen, (unsigned)report->epoch, seen);
+}
+
 /* Parse the request, authorize its sender, and choose its shard. Returns 0, or
  * the HTTP status with which to send `error`. */
 static int parse_and_route(struct dispatcher *dispatcher,
@@ -131,6 +171,9 @@ static int parse_and_route(struct dispatcher *dispatcher,
         return 421;
     if (!pending->shard)
         return error->code == HF_ERR_USAGE ? 400 : 503;
+    if (request->kind == HF_REQUEST_ACQUIRE &&
+        dispatcher->context->is_on_etcd && check_host_epoch(pending, error))
+        return 503;
     /* Put the cluster's name into the answer. A client that starts a WATCH at
      * the returned revision needs to know which cluster the revision belongs
      * to. */

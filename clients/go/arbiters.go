@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -23,6 +24,7 @@ const (
 type arbiterList struct {
 	configPath string
 	configured []string // the addresses of the setting store; nil if the list is fixed
+	epochs     epochMemory
 
 	mu         sync.Mutex
 	endpoints  []*endpoint // never empty; replaced as a whole, so a reader may keep the slice
@@ -38,6 +40,7 @@ func newArbiterList(config Config) (*arbiterList, error) {
 		return nil, err
 	}
 	l := &arbiterList{configPath: config.path(), configured: found.fallback}
+	l.epochs.path = l.configPath + ".epochs"
 	for _, address := range found.addresses {
 		l.endpoints = append(l.endpoints, l.newEndpoint(address))
 	}
@@ -92,7 +95,13 @@ func (l *arbiterList) isMajority(set map[*endpoint]bool) bool {
 // send makes one attempt. The attempt goes on if e is dropped meanwhile, but its connection is
 // not kept.
 func (l *arbiterList) send(ctx context.Context, e *endpoint, r request, isHedge bool) (*answer, error) {
+	if r.method == http.MethodPost && strings.HasPrefix(e.address, "https:") {
+		r.epochs = l.epochs.header() // S13
+	}
 	got, err := e.send(ctx, r, isHedge)
+	if err == nil && got.status == http.StatusCreated {
+		l.epochs.learn(got)
+	}
 	if !slices.Contains(l.all(), e) {
 		e.reconnect()
 	}

@@ -154,6 +154,9 @@ func (e *endpoint) roundTrip(ctx context.Context, pool *http.Transport, r reques
 	if body != nil {
 		message.Header.Set("Content-Type", "application/json")
 	}
+	if r.epochs != "" {
+		message.Header.Set("Holdfast-Epochs", r.epochs)
+	}
 	if err := e.authorize(message); err != nil {
 		return nil, err
 	}

@@ -37,6 +37,7 @@ type request struct {
 	method string
 	path   string // below /v1/, unless it begins with a slash
 	query  url.Values
+	epochs string     // the header Holdfast-Epochs, which is set for each attempt
 	body   func() any // called for each attempt, because the remaining wait shrinks
 	// fits reports whether an answer has a form that the sender of this request handles itself.
 	// Any other answer without an error code may be from a proxy, and counts as a failure (S1).
@@ -63,6 +64,7 @@ type answer struct {
 	TTLMs     int64     `json:"ttl_ms"`
 	Token     int64     `json:"token,string"`
 	Grant     string    `json:"grant"`
+	StoreID   string    `json:"store_id"`
 	Unsure    bool      `json:"unsure"`
 	Holds     []holdRef `json:"holds"`
 	Holders   []record  `json:"holders"`

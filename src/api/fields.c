@@ -257,6 +257,7 @@ static const struct hf_field ACQUIRE_in[] = {
 static const struct hf_field ACQUIRE_out[] = {
     MEMBER("token", out.acquire.token, DECIMAL, OPTIONAL),
     MEMBER("grant", out.acquire.grant, HEX, OPTIONAL),
+    MEMBER("store_id", out.acquire.store_id, HEX, OPTIONAL),
     SESSION,
     TTL(out.acquire),
     UNSURE,

@@ -643,6 +643,8 @@ struct hf_acquire_out {
     /* BUSY: the request's position in the queue; 1 is next. */
     uint64_t position;
     uint64_t token;
+    /* The store that has granted the key; all zero unless it is on etcd. */
+    uint8_t store_id[16];
     /* The grant id in the hold's record. An arbiter derives it from the id in
      * the input, so the two differ. */
     uint8_t grant[HF_GRANT_ID_SIZE];

@@ -865,6 +865,34 @@ def refusals_have_their_kinds(scene):
     assert client.acquire(f"f/{scene.name}/key") == "frozen"
 
 
+# ---- epochs
+
+
+@case("S13")
+def the_epoch_of_a_grant_is_sent_with_later_acquisitions(scene):
+    store = "5" * 32
+
+    def name_store(exchange):
+        status, members = exchange.forward()
+        return status, members | {"store_id": store}
+
+    scene.proxy.on("acquire", name_store)
+    client = scene.client(ttl=60)
+    epoch = int(client.hold(scene.key)) >> 48
+    client.hold(scene.other_key)
+    assert f"{store}={epoch}" in scene.proxy.seen("acquire")[-1].epochs
+
+
+@case("S13")
+def the_epochs_of_the_host_are_sent_unless_they_are_damaged(scene):
+    client = scene.client(ttl=60, variables={"HOLDFAST_RULES": scene.folder / "rules"})
+    good = f"{'a' * 32}=1005"
+    saved = f"x\r\ny,{'b' * 32}=40000,{good},{'a' * 32}=7\n"
+    (scene.folder / "holdfast0.yaml.epochs").write_text(saved)
+    client.hold(scene.key)
+    assert scene.proxy.seen("acquire")[0].epochs == [good]
+
+
 # ---- changes of the servers
 
 

@@ -61,6 +61,7 @@ class Exchange:
         self.members = self.body or dict(parse_qsl(url.query))
         certificate = handler.certificate
         self.sender = certificate["subject"][0][0][1] if certificate else None
+        self.epochs = handler.headers.get("Holdfast-Epochs", "").split(",")
         self.authorization = handler.headers.get("Authorization")
         self.number = 0  # counts the requests of this kind, from 1
         self.answer = None  # the answer that the client gets

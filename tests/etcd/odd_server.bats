@@ -132,6 +132,40 @@ restore_onto_survivor() {
     within 60 doctor_says '^warning  members .*ran as a second cluster'
 }
 
+@test "a host that has used the restored store takes no lock from the old one" {
+    local old saved
+    echo 'quorum_loss: open' >classes/open.yaml
+    restore_onto_survivor
+    for member in 1 2; do etcd_member c $member; done
+    serve b --store="etcd:${etcd_urls#*,}"
+    within 60 at b lockrun --key=t/n/before -- true
+    enroll web1 b a
+    exits 75 'held by' on web1 lockrun --class=open --key=t/n/service -- true
+    touch end
+    wait $job
+    stop a
+    old=(on web1 lockrun --class=open --key=t/n/k -- printenv LOCK_TOKEN)
+    exits 69 'lockctl epoch advance --above=1001' "${old[@]}"
+
+    # The memory does not count if it is damaged, of another store, or from another user.
+    saved=$(<web1.yaml.epochs)
+    for text in "${saved}000" "${saved:9}" "$(printf %032d=2000 1)"; do
+        echo "$text" >web1.yaml.epochs
+        "${old[@]}"
+    done
+    echo "$saved" >web1.yaml.epochs
+    if [ "$UID" = 0 ]; then
+        chown 65534 web1.yaml.epochs
+        "${old[@]}"
+    fi
+
+    rm web1.yaml.epochs
+    echo "$saved" >rules/epochs
+    exits 69 'has seen epoch 1001' "${old[@]}"
+    at b lockctl epoch advance --above=1001 --now --yes --reason=cure
+    "${old[@]}"
+}
+
 @test "lost servers whose epoch was advanced seal the restored store, until an advance above both" {
     restore_onto_survivor
     for member in 1 2; do etcd_member c $member; done

@@ -18,10 +18,12 @@ majority_returns() { for name in s2 s3; do on $name "systemctl start --no-block 
 partition() { for name in s2 s3; do on s1 "ip route $1 blackhole ${ip[$name]}"; done; }
 job_at() { echo "lockrun --store=https://$1:7420 --key=jobs/try -- true"; }
 
-# The writers have no folder in which to remember an epoch, so only the servers protect them.
+# The writers have their own settings, and no folder in which to remember an epoch,
+# so only the servers protect them.
 start_writers() {
     for name in s1 s2 s3; do
-        on web1 "systemd-run -d -u writer-$name -E HOLDFAST_RULES=/proc/none -p User=alice sh -c '
+        on web1 "systemd-run -d -u writer-$name -E HOLDFAST_RULES=/proc/none -p User=alice \
+            -E HOLDFAST_CONFIG=/etc/holdfast/writer.yaml sh -c '
             while sleep 1; do
                 lockrun --store=https://$name:7420 --key=jobs/x --ttl=10s -w 10 -- /tmp/write $name
             done'"
@@ -70,6 +72,7 @@ return_during_restore() {
     on web1 'dpkg -i packages/holdfast_*.deb; usermod -aG holdfast alice; chmod 755 .'
     guide 'Set up'
     guide 'Enroll a host'
+    on web1 'cp /etc/holdfast/{holdfast,writer}.yaml'
     on s1 'sed -i "s/longest_ttl.*/longest_ttl: 10s/" /etc/holdfast/clusters.yaml'
     on web1 'install -o alice /dev/null /tmp/writes; install /dev/stdin /tmp/write' <<'END'
 #!/bin/sh
@@ -152,6 +155,11 @@ END
         timeout 300 lockctl cluster restore --yes --unwitnessed s1" 7<>/dev/fuse
     on s1 "umount -l $place"
     within 60 on web1 "$(job_at s1)"
+}
+
+@test "a host that has used the restored cluster refuses the old one, for all its users" {
+    exits 69 'lockctl epoch advance --above' web1 "$(job_at s2)"
+    exits 69 'lockctl epoch advance --above' web1 "runuser -u alice -- $(job_at s3)"
 }
 
 @test "the old cluster is advanced past the restored one, and both stop when they meet" {

@@ -17,6 +17,7 @@ unit_programs = \
 	tests/unit/test_cron_review \
 	tests/unit/test_deadline \
 	tests/unit/test_duration \
+	tests/unit/test_epochs \
 	tests/unit/test_err \
 	tests/unit/test_escape \
 	tests/unit/test_failover \
@@ -130,6 +131,7 @@ tests_unit_test_deadline_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 tests_unit_test_fail_open_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_API_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_duration_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
+tests_unit_test_epochs_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_err_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_escape_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_fence_file_LDADD = $(HF_UNIT_LIBS) $(HF_FENCE_LIBS) \

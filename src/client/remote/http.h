@@ -19,6 +19,8 @@ struct hf_http_request {
     const char *method;
     const char *target;
     const char *body; /* JSON, or NULL */
+    /* For a request with a body over https: HF_EPOCHS_HEADER, or NULL. */
+    const char *epochs;
     /* Over https, send the token from "lockctl login" if the user has one.
      * `submit` then blocks while it refreshes that token. */
     bool as_person;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "api/enrollment.h"
+#include "api/epochs.h"
 #include "api/wire.h"
 #include "base/file.h"
 #include "base/words.h"
@@ -462,6 +463,13 @@ static bool set_up_transfer(const struct https_client *client,
         return true;
     transfer->headers =
         curl_slist_append(NULL, "Content-Type: application/json");
+    if (transfer->headers && request->epochs) {
+        char line[sizeof(HF_EPOCHS_HEADER ": ") + HF_EPOCHS_TEXT_SIZE];
+
+        snprintf(line, sizeof(line), HF_EPOCHS_HEADER ": %s", request->epochs);
+        if (!curl_slist_append(transfer->headers, line))
+            return false;
+    }
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers);
     return transfer->headers &&
            !curl_easy_setopt(easy, CURLOPT_COPYPOSTFIELDS, request->body);

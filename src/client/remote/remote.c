@@ -13,7 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/token.h"
 #include "api/wire.h"
+#include "base/array.h"
 #include "client/remote/failover.h"
 
 enum { TARGET_MAX = 8192 };
@@ -36,6 +38,7 @@ struct flight {
     struct hf_request *request;
     struct hf_buf target;
     struct hf_buf body;
+    char epochs[HF_EPOCHS_TEXT_SIZE]; /* "" except for an ACQUIRE */
     struct hf_time until;      /* when an ACQUIRE stops waiting for the key */
     struct hf_time overdue_at; /* when to set request->is_slow */
     struct hf_time give_up_at; /* see hf_transport.wait_until */
@@ -66,11 +69,46 @@ struct remote {
      * SESSION_CLOSE. */
     char ended[HF_SESSION_ID_SIZE];
     struct hf_request_queue answered;
+    /* The epochs of our own grants, in case they cannot be saved. */
+    struct hf_epochs epochs;
 };
 
 static struct remote *remote_of(struct hf_transport *transport)
 {
     return (struct remote *)transport;
+}
+
+/* ---- the epochs that this host has seen (rule S13) ----------------------- */
+
+static bool remembers_epochs(const struct remote *remote)
+{
+    return remote->files->load_epochs && !remote->http->is_local;
+}
+
+static void recall_epochs(struct remote *remote, struct flight *flight)
+{
+    struct hf_epochs epochs = remote->epochs;
+
+    if (flight->request->kind != HF_REQUEST_ACQUIRE ||
+        !remembers_epochs(remote))
+        return;
+    remote->files->load_epochs(remote->sys, &epochs);
+    hf_epochs_print(&epochs, flight->epochs);
+}
+
+static void remember_epoch(struct remote *remote,
+                           const struct hf_acquire_out *grant)
+{
+    uint32_t epoch = hf_token_epoch(grant->token);
+    struct hf_epochs saved = {.count = 0};
+
+    if (!remembers_epochs(remote) ||
+        hf_is_zero(grant->store_id, sizeof(grant->store_id)) ||
+        !hf_epochs_raise(&remote->epochs, grant->store_id, epoch))
+        return;
+    remote->files->load_epochs(remote->sys, &saved);
+    if (hf_epochs_raise(&saved, grant->store_id, epoch))
+        remote->files->save_epochs(remote->sys, &saved);
 }
 
 /* ---- requests in flight -------------------------------------------------- */
@@ -209,6 +247,7 @@ static enum hf_err encode_request(struct flight *flight, struct hf_time now)
         .method = hf_wire_method(request->kind),
         .target = flight->target.data,
         .body = flight->body.size ? flight->body.data : NULL,
+        .epochs = flight->epochs[0] ? flight->epochs : NULL,
         .as_person = hf_request_row(request)->sender == HF_SENDER_PERSON,
     };
     return HF_ERR_OK;
@@ -292,6 +331,7 @@ static void remote_submit(struct hf_transport *transport,
     }
     if (request->kind == HF_REQUEST_ACQUIRE)
         request->in.acquire.ttl_ms = remote->ttl_ms;
+    recall_epochs(remote, flight);
     memcpy(request->secret, remote->secret, sizeof(request->secret));
     if (request->kind == HF_REQUEST_ACQUIRE &&
         request->in.acquire.run.may_repeat && remote->files->read_owner_id)
@@ -393,6 +433,8 @@ static void remote_cancel(struct hf_transport *transport,
 static void remember_answer(struct remote *remote,
                             const struct hf_request *request)
 {
+    if (request->answer == HF_ANSWER_GRANTED)
+        remember_epoch(remote, &request->out.acquire);
     if (request->answer != HF_ANSWER_DONE)
         return;
     if (request->kind == HF_REQUEST_DESCRIBE)
@@ -405,7 +447,8 @@ static void remember_answer(struct remote *remote,
 
 /* Handle the outcome of the attempts. Returns true if the request has its final
  * answer, and false if it has been restarted as the next long poll. */
-static bool handle_result(struct flight *flight, struct hf_time now)
+static bool handle_result(struct remote *remote, struct flight *flight,
+                          struct hf_time now)
 {
     struct hf_request *request = flight->request;
     const struct hf_failover *failover = &flight->failover;
@@ -428,6 +471,7 @@ static bool handle_result(struct flight *flight, struct hf_time now)
     request->sent_at = failover->sent_at;
     if (call->status != 202)
         return true;
+    recall_epochs(remote, flight);
     begin_attempts(flight,
                    hf_wire_poll_span(request->kind == HF_REQUEST_ACQUIRE
                                          ? request->in.acquire.ttl_ms
@@ -465,7 +509,7 @@ static void advance_flight(struct remote *remote, struct flight *flight,
             (void)hf_failover_error(&flight->failover, &request->error);
         }
         return;
-    } while (!handle_result(flight, now));
+    } while (!handle_result(remote, flight, now));
     if (request->kind == HF_REQUEST_ACQUIRE)
         withdraw_late_copies(remote, flight);
     if (request->answer == HF_ANSWER_NOT_HELD) {

@@ -7,6 +7,7 @@
 #ifndef HF_CLIENT_REMOTE_H
 #define HF_CLIENT_REMOTE_H
 
+#include "api/epochs.h"
 #include "base/sys.h"
 #include "client/open.h"
 #include "client/remote/http.h"
@@ -20,6 +21,9 @@ struct hf_remote_files {
     int (*make_lease_file)(struct hf_lease_file *file, struct hf_sys *sys);
     void (*end_lease_file)(struct hf_lease_file *file, struct hf_sys *sys);
     void (*read_owner_id)(struct hf_sys *sys, uint8_t id[HF_OWNER_ID_SIZE]);
+    /* See client/remote/epoch_file.h. Either both are NULL, or neither. */
+    void (*load_epochs)(struct hf_sys *sys, struct hf_epochs *epochs);
+    void (*save_epochs)(struct hf_sys *sys, const struct hf_epochs *epochs);
 };
 
 /*

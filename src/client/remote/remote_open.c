@@ -10,6 +10,7 @@
 
 #include "client/identity/owner_id.h"
 #include "client/remote/discovery.h"
+#include "client/remote/epoch_file.h"
 #include "client/remote/https.h"
 #include "client/remote/remote.h"
 #include "client/remote/socket.h"
@@ -104,7 +105,8 @@ enum hf_err hf_remote_open(struct hf_sys *sys,
                            struct hf_error *error)
 {
     static const struct hf_remote_files files = {
-        hf_lease_file_make, hf_lease_file_end, hf_owner_id_read};
+        hf_lease_file_make, hf_lease_file_end, hf_owner_id_read,
+        hf_epoch_file_load, hf_epoch_file_save};
     const char *store = options->store;
     struct hf_http_client *http = NULL;
     enum hf_err err = connect_store(sys, options, &http, error);

@@ -536,6 +536,9 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     request->session = acquire->session;
     memcpy(request->out.acquire.grant, acquire->grant,
            sizeof(request->out.acquire.grant));
+    if (!op->core->options.traits.keeps_epoch)
+        memcpy(request->out.acquire.store_id, op->core->seal.identity.id,
+               sizeof(request->out.acquire.store_id));
     request->out.acquire.waited = acquire->waits;
     request->out.acquire.is_repeat =
         op->state == HF_ACQUIRE_READ || op->state == HF_ACQUIRE_ADOPT;

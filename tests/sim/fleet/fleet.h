@@ -7,6 +7,7 @@
 #define TESTS_SIM_FLEET_FLEET_H
 
 #include "api/class.h"
+#include "api/epochs.h"
 #include "tests/sim/fleet/cluster.h"
 #include "tests/sim/fleet/plan.h"
 #include "tests/sim/fleet/server.h"
@@ -15,6 +16,7 @@ struct host {
     struct machine *machine;
     /* The index of the first server in this host's list of arbiters. */
     size_t first_server;
+    struct hf_epochs epochs; /* as the real client saves them in a file */
     bool is_revoked;
     /*
      * The rules of CLASS_OPEN, the lock class whose jobs may run without a lock

@@ -48,10 +48,13 @@ static void send_request(struct sim_client *client,
 {
     const struct hf_http_request *request = connection->call->request;
     struct hf_buf text = HF_BUF_INIT(2 * HF_WIRE_REQUEST_MAX);
+    const struct hf_http_header epochs[] = {{HF_EPOCHS_HEADER, request->epochs},
+                                            {NULL, NULL}};
 
-    hf_assert(!hf_http_add_request(&text, request->method, request->target,
-                                   "localhost", client->headers, request->body,
-                                   request->body ? strlen(request->body) : 0));
+    hf_assert(!hf_http_add_request(
+        &text, request->method, request->target, "localhost",
+        request->epochs ? epochs : client->headers, request->body,
+        request->body ? strlen(request->body) : 0));
     if (!task_is_killed()) {
         world_log(DETAIL_VERBOSE, client->machine->name, "to %s: %s %s %s",
                   connection->socket->remote->name, request->method,
@@ -281,11 +284,39 @@ static void read_owner_id(struct hf_sys *sys, uint8_t id[HF_OWNER_ID_SIZE])
     memset(id, (int)machine->index + 1, HF_OWNER_ID_SIZE);
 }
 
+/* Only the hosts that run jobs save epochs. Returns NULL for other machines. */
+static struct hf_epochs *saved_epochs(const struct hf_sys *sys)
+{
+    for (size_t i = 0; i < fleet.plan.host_count; i++) {
+        if (&fleet.hosts[i].machine->sys == sys)
+            return &fleet.hosts[i].epochs;
+    }
+    return NULL;
+}
+
+static void load_epochs(struct hf_sys *sys, struct hf_epochs *epochs)
+{
+    const struct hf_epochs *saved = saved_epochs(sys);
+
+    for (size_t i = 0; saved && i < saved->count; i++)
+        (void)hf_epochs_raise(epochs, saved->at[i].store_id,
+                              saved->at[i].epoch);
+}
+
+static void save_epochs(struct hf_sys *sys, const struct hf_epochs *epochs)
+{
+    struct hf_epochs *saved = saved_epochs(sys);
+
+    if (saved)
+        *saved = *epochs;
+}
+
 struct hf_transport *transport_new(struct machine *machine,
                                    struct hf_http_client *client)
 {
-    static const struct hf_remote_files files = {.read_owner_id =
-                                                     read_owner_id};
+    static const struct hf_remote_files files = {.read_owner_id = read_owner_id,
+                                                 .load_epochs = load_epochs,
+                                                 .save_epochs = save_epochs};
     struct hf_transport *transport;
 
     hf_assert(!hf_remote_new(&machine->sys, "the fleet", client, &files,

@@ -60,8 +60,9 @@ static void check_grant(size_t key, struct grant grant, uint32_t epoch_before)
     highest_epoch = MAX(highest_epoch, epoch);
 }
 
-/* Try to take the current key at `server`, and keep it until its lease ends. */
-static void try_key(struct host *host, const struct server *server)
+/* Try to take the current key at `server`, and keep it until its lease ends.
+ * Returns the epoch of the grant, or 0. */
+static uint32_t try_key(struct host *host, const struct server *server)
 {
     struct machine *machine = host->machine;
     struct hf_transport *transport =
@@ -87,18 +88,35 @@ static void try_key(struct host *host, const struct server *server)
     }
     transport->ops->close(transport);
     hf_request_clear(&request);
+    return hf_token_epoch(grant.token);
 }
 
-/* Each of the first hosts uses one server. The others use all of them. */
-static void run_host(void *argument)
+/* This host uses one server, and has only the arbiters to protect it. */
+static void run_forgetful_host(void *argument)
+{
+    struct host *host = argument;
+
+    while (!task_is_killed()) {
+        host->epochs.count = 0;
+        (void)try_key(host, &fleet.servers[host - fleet.hosts]);
+        task_sleep(between(&host->machine->random, 0, 3 * SECOND));
+    }
+}
+
+/* This host uses all servers. Not even a partition may lower its epoch. */
+static void run_roaming_host(void *argument)
 {
     struct host *host = argument;
     struct hf_sim_random *random = &host->machine->random;
-    ptrdiff_t index = host - fleet.hosts;
+    uint32_t seen = 0;
 
     while (!task_is_killed()) {
-        try_key(host, index < SERVERS ? &fleet.servers[index]
-                                      : fleet_any_server(random));
+        uint32_t epoch = try_key(host, fleet_any_server(random));
+
+        if (epoch && epoch < seen)
+            verdict_fail("token", "%s goes back to epoch %" PRIu32,
+                         host->machine->name, epoch);
+        seen = MAX(seen, epoch);
         task_sleep(between(random, 0, 3 * SECOND));
     }
 }
@@ -279,7 +297,9 @@ void survivor_run(struct fault *fault)
     is_partition = choose(generator, CHOICE_PARTITION);
     old_advances = choose(generator, CHOICE_OLD_ADVANCES);
     for (size_t i = 0; i < fleet.plan.host_count; i++)
-        (void)task_start(fleet.hosts[i].machine, run_host, &fleet.hosts[i]);
+        (void)task_start(fleet.hosts[i].machine,
+                         i < SERVERS ? run_forgetful_host : run_roaming_host,
+                         &fleet.hosts[i]);
     task_sleep(2 * KEY_LASTS);
     snapshot = etcd_data_copy(old->data, REVISION_BUMP);
     task_sleep(between(generator, 0, 2 * KEY_LASTS));

@@ -7,6 +7,7 @@ import secrets
 from pathlib import Path
 
 from ._config import configured_store, has_random_order, parse_store
+from ._epochs import Epochs
 
 _ADDRESSES_MAX = 16
 _SAVED_BYTES_MAX = 16384
@@ -37,6 +38,7 @@ class Addresses:
         """`given` is the store that the program has named. Raises ConfigError."""
         self._store = given or os.environ.get("HOLDFAST_STORE") or configured_store(config)
         self.config = config
+        self.epochs = None if self._store.startswith("unix:") else Epochs(config)
         self.configured = parse_store(self._store, config)
         self.newest = self.configured  # replaced as a whole, because other threads read it
         self._is_random = not self._store.startswith("unix:") and has_random_order(config)

@@ -29,7 +29,8 @@ class Arbiters:
     def __init__(self, endpoints: list[Endpoint], addresses: Addresses | None = None) -> None:
         """Without `addresses`, the list is fixed."""
         self.endpoints = endpoints  # never empty
-        self._addresses = addresses
+        self._addresses = addresses if addresses and addresses.may_change else None
+        self._epochs = addresses.epochs if addresses else None
         self._current = endpoints[0]  # the endpoint that has answered last
         self._unanswered = 0  # the attempts since the last answer with the status 2xx or 409
         self._look_at = -math.inf  # the earliest time for the next lookups
@@ -39,7 +40,7 @@ class Arbiters:
     @classmethod
     def at(cls, addresses: Addresses) -> Self:
         endpoints = [Endpoint(url, addresses.config) for url in addresses.for_new_process()]
-        return cls(endpoints, addresses if addresses.may_change else None)
+        return cls(endpoints, addresses)
 
     def after(self, previous: Endpoint | None) -> Endpoint:
         """Returns the endpoint to ask after `previous`.
@@ -64,8 +65,13 @@ class Arbiters:
 
         The attempt goes on if the endpoint is dropped meanwhile, but its connection is not kept.
         """
+        if self._epochs and request.method == "POST":
+            request.epochs = self._epochs.header()  # S13
         try:
-            return await endpoint.send(request)
+            answer = await endpoint.send(request)
+            if self._epochs and answer.status == 201:
+                self._epochs.learn(answer.members)
+            return answer
         finally:
             if endpoint not in self.endpoints:
                 _spawn(self._closings, endpoint.close())

@@ -62,6 +62,8 @@ class Request:
     """If there is no answer this many seconds after `poll`, the request fails."""
     is_renewal: bool = False
     """A renewal never queues for a connection, and fails when each address has failed once."""
+    epochs: str = field(default="", init=False)
+    """The header Holdfast-Epochs, which is set for each attempt."""
     has_strays: bool = field(default=False, init=False)
     """Set if an attempt without a definite answer may have been, or may yet be, executed."""
 
@@ -173,6 +175,7 @@ class Endpoint:
         return httpx.Request(
             request.method,
             base + quote(path),
+            headers={"Holdfast-Epochs": request.epochs} if request.epochs else None,
             params=None if has_body else members,
             json=members if has_body else None,
         )
