@@ -96,7 +96,7 @@ static bool asks_unused_store(const struct dispatcher *dispatcher,
 }
 
 /*
- * Refuse an ACQUIRE whose host has seen a higher epoch of the shard's store.
+ * Refuse a request whose host has seen a higher epoch of the shard's store.
  * Our epoch may just be a few seconds old, so the error is one that clients
  * retry. It does not let a job run without its lock.
  */
@@ -171,7 +171,8 @@ static int parse_and_route(struct dispatcher *dispatcher,
         return 421;
     if (!pending->shard)
         return error->code == HF_ERR_USAGE ? 400 : 503;
-    if (request->kind == HF_REQUEST_ACQUIRE &&
+    if ((request->kind == HF_REQUEST_ACQUIRE ||
+         request->kind == HF_REQUEST_RENEW) &&
         dispatcher->context->is_on_etcd && check_host_epoch(pending, error))
         return 503;
     /* Put the cluster's name into the answer. A client that starts a WATCH at

@@ -97,6 +97,8 @@ func (l *arbiterList) isMajority(set map[*endpoint]bool) bool {
 func (l *arbiterList) send(ctx context.Context, e *endpoint, r request, isHedge bool) (*answer, error) {
 	if r.method == http.MethodPost && strings.HasPrefix(e.address, "https:") {
 		r.epochs = l.epochs.header() // S13
+	} else if r.method == http.MethodPut && strings.HasPrefix(e.address, "https:") {
+		r.epochs = strings.Join(l.epochs.entries(), ",") // a renewal must not wait for a disk
 	}
 	got, err := e.send(ctx, r, isHedge)
 	if err == nil && got.status == http.StatusCreated {

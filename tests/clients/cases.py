@@ -877,10 +877,12 @@ def the_epoch_of_a_grant_is_sent_with_later_acquisitions(scene):
         return status, members | {"store_id": store}
 
     scene.proxy.on("acquire", name_store)
-    client = scene.client(ttl=60)
+    client = scene.client(ttl=TTL)
     epoch = int(client.hold(scene.key)) >> 48
     client.hold(scene.other_key)
     assert f"{store}={epoch}" in scene.proxy.seen("acquire")[-1].epochs
+    scene.await_renewals(1)
+    assert f"{store}={epoch}" in scene.proxy.seen("renew")[-1].epochs
 
 
 @case("S13")

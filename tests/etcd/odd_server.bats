@@ -133,7 +133,7 @@ restore_onto_survivor() {
 }
 
 @test "a host that has used the restored store takes no lock from the old one" {
-    local old saved
+    local old saved session
     echo 'quorum_loss: open' >classes/open.yaml
     restore_onto_survivor
     for member in 1 2; do etcd_member c $member; done
@@ -141,6 +141,10 @@ restore_onto_survivor() {
     within 60 at b lockrun --key=t/n/before -- true
     enroll web1 b a
     exits 75 'held by' on web1 lockrun --class=open --key=t/n/service -- true
+    # Nor does the old cluster tell such a host that its session is lost.
+    session=$(at a answers 201 POST /v1/locks/t/n/renewed '{"ttl_ms":600000}' | member session)
+    curl -sSk --cert web1.pem --key web1.key -X PUT -H "Holdfast-Epochs: $(<web1.yaml.epochs)" \
+        "https://127.0.0.1:${port_of[b]}/v1/sessions/$session" | grep '"code":"suspended"'
     touch end
     wait $job
     stop a

@@ -38,7 +38,7 @@ struct flight {
     struct hf_request *request;
     struct hf_buf target;
     struct hf_buf body;
-    char epochs[HF_EPOCHS_TEXT_SIZE]; /* "" except for an ACQUIRE */
+    char epochs[HF_EPOCHS_TEXT_SIZE]; /* only for ACQUIRE and RENEW */
     struct hf_time until;      /* when an ACQUIRE stops waiting for the key */
     struct hf_time overdue_at; /* when to set request->is_slow */
     struct hf_time give_up_at; /* see hf_transport.wait_until */
@@ -88,12 +88,13 @@ static bool remembers_epochs(const struct remote *remote)
 static void recall_epochs(struct remote *remote, struct flight *flight)
 {
     struct hf_epochs epochs = remote->epochs;
+    enum hf_request_kind kind = flight->request->kind;
 
-    if (flight->request->kind != HF_REQUEST_ACQUIRE ||
-        !remembers_epochs(remote))
-        return;
-    remote->files->load_epochs(remote->sys, &epochs);
-    hf_epochs_print(&epochs, flight->epochs);
+    /* A renewal must not wait for a disk, and needs only its own epoch. */
+    if (kind == HF_REQUEST_ACQUIRE && remembers_epochs(remote))
+        remote->files->load_epochs(remote->sys, &epochs);
+    if (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_RENEW)
+        hf_epochs_print(&epochs, flight->epochs);
 }
 
 static void remember_epoch(struct remote *remote,

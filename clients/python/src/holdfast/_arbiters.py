@@ -67,6 +67,8 @@ class Arbiters:
         """
         if self._epochs and request.method == "POST":
             request.epochs = self._epochs.header()  # S13
+        elif self._epochs and request.method == "PUT":
+            request.epochs = self._epochs.own_header()
         try:
             answer = await endpoint.send(request)
             if self._epochs and answer.status == 201:

@@ -45,6 +45,10 @@ class Epochs:
         """
         return ",".join(_merge(self._known + self._read_saved()))
 
+    def own_header(self) -> str:
+        """Like `header`, but without the file, because a renewal must not wait for a disk."""
+        return ",".join(self._known)
+
     def _read_saved(self) -> list[str]:
         try:
             about = self._path.lstat()
