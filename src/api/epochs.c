@@ -64,13 +64,11 @@ static void parse_entry(struct hf_epochs *epochs, const char *text, size_t size)
 /* The entries are read from the last to the first, which keeps their order. */
 void hf_epochs_parse(struct hf_epochs *epochs, const char *text, size_t size)
 {
-    const char *comma;
-
-    while ((comma = memrchr(text, ',', size))) {
-        size_t before = (size_t)(comma - text);
-
-        parse_entry(epochs, comma + 1, size - before - 1);
-        size = before;
+    for (size_t at = size; at > 0; at--) {
+        if (text[at - 1] == ',') {
+            parse_entry(epochs, text + at, size - at);
+            size = at - 1;
+        }
     }
     parse_entry(epochs, text, size);
 }

@@ -56,8 +56,10 @@ int hf_blob_open_parent(int top, const char *name, bool creates)
             errnum = errno;
         else if (creates)
             errnum = hf_sync_parent(dir, part);
-        if (!errnum && (below = openat(dir, part, flags)) < 0)
-            errnum = errno;
+        if (!errnum) {
+            below = openat(dir, part, flags);
+            errnum = below < 0 ? errno : 0;
+        }
         (void)close(dir);
         if (errnum)
             return -errnum;

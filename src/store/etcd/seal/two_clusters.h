@@ -22,7 +22,7 @@ struct hf_etcd_copy {
 /* The failed check of the older cluster. */
 #define HF_ETCD_REPLACED                                                       \
     HF_CHECK_TWO_CLUSTERS                                                      \
-        "the store was restored to another cluster, which replaces this one"
+    "the store was restored to another cluster, which replaces this one"
 
 enum hf_etcd_meeting {
     HF_ETCD_STAY,
