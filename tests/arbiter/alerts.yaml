@@ -152,3 +152,18 @@ tests:
     exp_samples:
     - {labels: '{alertname="HoldfastJobFailed"}', value: 1}
     - {labels: '{alertname="HoldfastManyJobsFailed"}', value: 1}
+- interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x10}
+  - {series: 'holdfast_job_failures{key="t/k",state="removed",instance="a"}', values: 0x10}
+  - {series: 'holdfast_cron_hosts{state="failing",instance="a"}', values: 0x4 1x5}
+  promql_expr_test:
+  - eval_time: 3m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastJobLineChanged"}', value: 1}
+  - eval_time: 10m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastJobLineChanged"}', value: 1}
+    - {labels: '{alertname="HoldfastCrontabRefused"}', value: 1}

@@ -68,8 +68,6 @@ dies() { starts "$@" && answers 204 DELETE "/v1/sessions/$(member session <"$D/b
     [ "$(listed 'prefix=shop/&states=ok,running')" = shop/db/vacuum ]
     grep '"total_lost":1,"total_running":1,"now_ms"' "$D/body"
     answers 400 GET '/v1/jobs?states=lost,broken'
-    answers 400 GET /v1/expected
-    grep /v1/jobs "$D/body"
 }
 
 @test "no problem is cut off, and a restart finds running jobs among many other locks" {

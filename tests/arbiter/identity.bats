@@ -175,9 +175,10 @@ on_machine() {
     lacks jobs evil/
     arbiter_stop
     arbiter_start --identity-records=3
-    setpriv --reuid nobody curl -fsS --unix-socket "$socket" 'http://a/v1/not-started/t/m/[1-9]' -d '{}'
+    setpriv --reuid nobody curl -sS --unix-socket "$socket" 'http://a/v1/not-started/t/m/[1-9]' -d '{}' >answers
+    [ "$(grep -o '"status":429' answers | wc -l)" = 6 ]
     recorded() { [ "$(ask GET '/v1/locks?ended=true' | grep -o 't/m/[0-9]' | xargs)" = "$*" ]; }
-    within 30 recorded t/m/{7,8,9}
+    within 30 recorded t/m/{1,2,3}
 }
 
 @test "a job that changes its user still joins the hold that it runs under" {

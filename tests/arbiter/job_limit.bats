@@ -29,7 +29,7 @@ fill_up() {
     job other --once-per=day --expect-every=25h true
 }
 
-@test "at the limit a new job evicts the oldest success, and a failure only if there is none" {
+@test "at the limit a new job evicts the oldest success, and never a failure" {
     exits 1 '' job a false
     job b true
     job c true
@@ -40,14 +40,14 @@ fill_up() {
     exits 1 '' job e false
     records_are a d e
     job f true
-    records_are d e f
+    records_are a d e
 }
 
 @test "an expected job, a job in its period and the job of another identity are not evicted" {
     user=daemon job foreign true
     job daily --once-per=day true
     job expected --expect-every=1h true
-    for name in x y z; do exits 1 '' job $name false; done
+    for name in x y z; do job $name true; done
     records_are daily expected foreign z
     exits 75 '' job daily --once-per=day true
 }

@@ -169,7 +169,7 @@ teardown() { arbiter_teardown; }
     local list="\"user\":\"root\",\"parts\":1,\"zone\":\"0+600 $((monday / 60 + 185))+0\""
     has_crontab web1 "0 3 * * * root $line"
     it_is 1 03:10
-    for n in {1..20}; do exits 0 '{}' api web2 crontabs -X PUT -d "{\"host\":\"$n\",$list,\"cron_jobs\":[$job]}"; done
+    for n in {1..20}; do api web2 crontabs -f -X PUT -d "{\"host\":\"$n\",$list,\"cron_jobs\":[$job]}"; done
     syncs web1
     state_is report overdue
     exits 0 'only once' api web2 crontabs -X PUT -d "{\"host\":\"a\",$list,\"cron_jobs\":[$job,$job]}"

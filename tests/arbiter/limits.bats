@@ -77,7 +77,7 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     done
     exits 64 'needs --until and --reason' lockctl freeze t/ --until=1h
     exits 64 --all-keys lockctl freeze '' --until=1h --reason=x
-    exits 64 'write shop/' lockctl freeze shop --until=1h --reason=x
+    exits 64 'a prefix ends with a slash' lockctl freeze shop --until=1h --reason=x
     exits 0 '"freezes":[]' lockctl ls --frozen --json
     lockctl freeze t/ --until=2h --reason=first
     lockctl freeze t/ --until=1h --reason=$'second\e[2J'

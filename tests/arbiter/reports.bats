@@ -155,7 +155,11 @@ for name, labels in selectors:
     for label, value in re.findall(r'(\w+)=~?"(.*?)"', labels):
         # Prometheus itself adds the label "job". There is no series with a status 5xx,
         # because no request has failed in this test.
-        if label != "job" and value != "5..":
+        if value == "removed|conflict":
+            # These states take an hour. holdfast_jobs has a series for every state.
+            for state in value.split("|"):
+                assert f'holdfast_jobs{{state="{state}"}}' in metrics, state
+        elif label != "job" and value != "5..":
             assert re.search(f'^{name}.*{label}="({value})"', metrics, re.M), (name, label)
 END
     ! command -v promtool >/dev/null || promtool check metrics <"$D/body"

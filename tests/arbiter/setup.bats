@@ -89,7 +89,7 @@ for fd in map(int, os.listdir("/proc/self/fd")):
     echo 'store_order: listed' >>web1.yaml
     export HOLDFAST_CONFIG=$D/web1.yaml
     lockrun --key=a/b -- true
-    ends 2 'failure  arbiter      https://localhost:1: ' lockctl doctor
+    ends 2 'failure  arbiter      https://localhost:1: ' "$HF_SRC/tests/lib/all-checks" lockctl doctor --json
     [[ $output == *"ok       grants       https://localhost:$port: ready"* ]]
     echo 'arbiters: https://a:1' >arbiter.yaml
     ends 78 'is not NAME:PORT' arbiter enroll web2 "${own[@]}" --config=arbiter.yaml --address=a:1

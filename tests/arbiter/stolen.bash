@@ -84,7 +84,7 @@ requests() {
 403 DELETE expected/KEY expected/pay/secret
 200 GET jobs jobs
 200 GET jobs jobs?search=secret
-200 PUT crontabs crontabs {"host":"web1","parts":1,"zone":"0+0"}
+204 PUT crontabs crontabs {"host":"web1","parts":1,"zone":"0+0"}
 200 GET crontabs crontabs
 403 GET outputs/KEY outputs/pay/secret
 403 PUT outputs/KEY outputs/pay/secret {"token":"1","output":"mine"}

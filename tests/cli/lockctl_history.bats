@@ -26,12 +26,11 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
 
 @test "a hold that was released is listed with its times and its holder" {
     lockrun --key t/n/k --note 'a note' -- true
-    pid=$(lockctl history t/n/k --json | sed 's/.*"pid":\([0-9]*\),.*/\1/')
     run lockctl history t/n/k
     [ "$status" = 0 ]
     [ "${#lines[@]}" = 2 ]
-    [[ ${lines[0]} =~ ^SINCE\ +RAN\ +WAITED\ +OUTCOME\ +MODE\ +HOST\ +PID\ +USER\ +PROGRAM\ +TOKEN\ +NOTE$ ]]
-    [[ ${lines[1]} =~ ^$time\ +[0-9.]+s\ +[0-9.]+s\ +ok\ +exclusive\ +$(hostname)\ +$pid\ .*/true\ +[0-9]+\ +a\ note$ ]]
+    [[ ${lines[0]} =~ ^SINCE\ +RAN\ +WAITED\ +OUTCOME\ +HOST\ +USER\ +PROGRAM\ +NOTE$ ]]
+    [[ ${lines[1]} =~ ^$time\ +[0-9.]+s\ +[0-9.]+s\ +ok\ +$(hostname)\ .*/true\ +a\ note$ ]]
 }
 
 @test "a hold ended when it was released, whatever changed before and after" {

@@ -157,7 +157,7 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     kill "$started"
     [ "$(lockctl jobs --json | values refused)" = '4 0' ]
     [ "$(lockctl jobs --since 1ms --json | values refused)" = '0 0' ]
-    says REFUSED lockctl jobs
+    says REFUSED lockctl jobs --since 1d
     says 'refused   4 in the past day' lockctl show t/k
     [ "$(lockctl show t/free --json | values last_refused)" = null ]
 }
@@ -169,7 +169,7 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     ln -s "$D/victim" "$file"
     lockrun --key k -n -E 0 true
     [ ! -e "$D/victim" ]
-    run lockctl jobs
+    run lockctl jobs --since 1d
     [[ "$status $output" == '0 '*'not counted'*'symbolic link'* ]]
     rm "$file"
     (umask 077 && seq 300000 >"$file")

@@ -27,9 +27,11 @@ is_silent() {
     [[ ${lines[1]} == 't/a  failed '*' exit 1 '* && ${lines[2]} == 't/z  overdue '* ]]
     says '"overdue":true' lockctl jobs --json
     lockrun --key t/a -- true
-    # A run of the same key without --expect-every does not count as the expected job.
+    # A run of the same key without --expect-every counts as a success too.
+    before=$(lockctl jobs --json t/z | grep -o '"last_success":[^,]*')
     lockrun --key t/z -- true
-    reports 'had no --expect-every'
+    [[ $(lockctl jobs --json t/z) != *"$before"* ]]
+    within 30 reports 't/z: overdue'
     says 'would forget t/z' lockctl forget --dry-run t/z
     reports 't/z: overdue'
     lockrun --key t/z --expect-every 400d -- true
@@ -54,12 +56,13 @@ is_silent() {
     within 30 reports 'k: overdue*still going on'
 }
 
-@test "a job is overdue if its key is frozen or its command is missing" {
+@test "a job is overdue if its command is missing, and paused if its key is frozen" {
     lockctl freeze t/ --until 1h --reason 'moving house'
     run lockrun --key t/cold --expect-every 1s -- true
     lockrun --key u/gone --expect-every 1s -- "$D/none" || :
-    within 30 reports 't/cold: overdue*frozen for another *moving house)'
     within 30 reports 'u/gone: overdue*failed (not started)'
+    [[ $output != *t/cold* ]]
+    says '"state":"paused"' lockctl jobs --json t/
     says '"last":null' lockctl jobs --json t/
 }
 
@@ -158,12 +161,12 @@ is_silent() {
     is_silent
 }
 
-@test "a job that was skipped is said to be so after the holder has ended" {
+@test "the success of the holder counts for a job that was skipped" {
     holds a k
     lockrun --key k --skip --expect-every 1s -- true
     ends a "$started"
     is_embedded || { kill_arbiter; through_arbiter; }
-    within 30 reports "k: overdue*did not get the lock*; last run: *(pid $started)"
+    within 30 reports "k: overdue*never started since*; last run: *(pid $started)"
 }
 
 @test "--since takes the same times in lockctl and lockaudit" {

@@ -131,12 +131,10 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
 }
 
 # bats test_tags=embedded:files,dynamic:clock
-@test "a run that a fast clock has dated tomorrow does not count for tomorrow" {
-    # At the second run the recorded start is less than five minutes ahead. Only the steady
-    # clock shows that the first run was before midnight.
+@test "M20: a clock that is set back does not open a period again" {
     at 2027-03-02T00:05:00Z day --until-success
     sleep 3
-    at 2027-03-02T00:00:01Z day --until-success
+    is_skipped at 2027-03-02T00:00:01Z day --until-success
     is_skipped at 2027-03-02T03:00Z day --until-success
 }
 

@@ -41,7 +41,7 @@ static void check_proposal(const char *command, const char *schedule)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct account account = {
-        .name = "app", .uid = 7, .real_home = "/home/app"};
+        .name = "app", .uid = 7, .real_home = "/srv/app"};
     struct fuzz_input input = {data, size};
     char *zone_text = fuzz_line(&input);
     struct crontab crontab = {.text = fuzz_text(&input, SIZE_MAX),

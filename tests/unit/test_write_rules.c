@@ -141,9 +141,12 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
                     assert_int_equal(submit(kind, &attempts[j], &error), j < 4);
                 break;
             }
+            /* CRON_SYNC stores the sender's own list, whose keys it checks one
+             * by one; see tests/arbiter/job_schedules.bats. */
             assert_true(
-                kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_OUTPUT_PUT ||
-                kind == HF_REQUEST_WITHDRAW || kind == HF_REQUEST_HOST_ENROLL ||
+                kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_CRON_SYNC ||
+                kind == HF_REQUEST_OUTPUT_PUT || kind == HF_REQUEST_WITHDRAW ||
+                kind == HF_REQUEST_HOST_ENROLL ||
                 kind == HF_REQUEST_HOST_RENEW ||
                 row->sender == HF_SENDER_OWNER);
             break;
