@@ -201,11 +201,13 @@ END
     within 10 says /backup/ lockctl ls
     its=$(lockctl ls | sed -n '2s/ .*//p')
     [[ $its == $OWN$D/backup/line-* ]]
-    within 10 says "see also  $its" lockctl show backup
-    run lockctl show backup
+    # The bare name means the job of that program.
+    [[ $(lockctl show backup --json) == *"\"key\":\"$its\""* ]]
+    within 10 says "see also  $its" lockctl show "$OWN/backup"
+    run lockctl show "$OWN/backup"
     [ "${lines[1]}" = "why       free: nobody holds it or waits for it, but $its is held" ]
     [ "${#lines[@]}" = 3 ]
-    run lockctl show backup --json
+    run lockctl show "$OWN/backup" --json
     [[ $output == *",\"see_also\":[\"$its\"]}" ]]
     run lockctl show ackup
     [ "${#lines[@]}" = 2 ]
@@ -213,10 +215,10 @@ END
     [[ $output != *'see also'* ]]
     # A key is listed only once, even if it also has a waiter.
     waits b "$its"
-    run lockctl show backup
+    run lockctl show "$OWN/backup"
     [ "${#lines[@]}" = 3 ]
     holds c t/n/backup
-    run lockctl show backup
+    run lockctl show "$OWN/backup"
     [ "${lines[1]}" = 'why       free: nobody holds it or waits for it, but 2 keys with the same name are held' ]
     [ "${#lines[@]}" = 4 ]
     echo >"$D/end"
