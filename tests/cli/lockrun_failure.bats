@@ -134,3 +134,16 @@ END
         python3 listen.py /dev/log --log=syslog'
     [[ ${lines[0]} == '<11>lockrun['*']: t/k failed: '* && ${lines[1]} == '<13>'* ]]
 }
+
+@test "M10: --log keeps the held output of a success, which may hide a failure" {
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
+    cat >listen.py <<'END'
+import os, socket
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind("/run/systemd/journal/socket")
+os.system("lockrun --log=journal --key t/k --output-on-failure -c 'false || echo broke'")
+print(s.recv(9999, socket.MSG_DONTWAIT).decode())
+END
+    run unshare -m sh -ec 'mount -t tmpfs x /run; mkdir -p /run/systemd/journal; python3 listen.py'
+    [[ ${lines[0]} == 'MESSAGE=t/k '*'output: broke' ]]
+}
