@@ -101,6 +101,24 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
     [ "$(grep -c '^PROBLEM' posted)" = 2 ]
 }
 
+@test "a notifier that cannot deliver leaves the lock to another, also if the class has slots" {
+    set_class default 'slots: 2'
+    echo 'notify_command: exit 1' | cat holdfast.yaml - >broken.yaml
+    HOLDFAST_CONFIG=$D/broken.yaml notifier_start
+    within 60 is_elected
+    notifier_start
+    run lockrun --class=batch --key t/n/k -- false
+    told 'PROBLEM job t/n/k'
+}
+
+@test "a host name cannot hide a mention, nor a key become an option" {
+    curl -sf --unix-socket "$socket" -d '{"status":127,"host":"&#64;here &commat;all"}' \
+        http://a/v1/not-started/--store=unix:/tmp/x
+    notifier_start
+    told '#64;here'
+    lacks posted '&|Next: .*--store'
+}
+
 @test "the death of the arbiter is told, and its return" {
     notifier_start
     within 60 is_elected

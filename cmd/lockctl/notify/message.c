@@ -2,6 +2,7 @@
 /* Writes the text of a notification; see message.h. */
 #include "cmd/lockctl/notify/message.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "base/escape.h"
@@ -21,6 +22,8 @@ static const char *replacement_of(const char *at)
         return "\uff20";
     case '<': /* Slack's <!channel> and <URL|text> */
         return "\uff1c";
+    case '&': /* Mattermost decodes &#64; before it looks for mentions */
+        return at[1] == '#' || isalpha((unsigned char)at[1]) ? "\uff06" : NULL;
     case '`': /* the end of a block of code */
         return "'";
     case ']': /* Markdown's [text](URL) */

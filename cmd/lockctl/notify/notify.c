@@ -21,7 +21,7 @@
 #include "cmd/lockctl/notify/election.h"
 #include "cmd/lockctl/notify/survey.h"
 
-enum { ROUND_PAUSE_MS = 2000, SUMMARY_HOUR = 9 };
+enum { ROUND_PAUSE_MS = 2000, SUMMARY_HOUR = 9, FAILURES_TO_RESIGN = 3 };
 
 struct notifier {
     struct lockctl *ctl;
@@ -29,6 +29,7 @@ struct notifier {
     struct hf_config config;
     char webhook[HF_WEBHOOK_SIZE]; /* kept while the arbiter does not answer */
     struct hf_notifier_in report;
+    unsigned failures; /* deliveries in a row that have failed */
     struct election election;
     struct tracker tracker;
     struct survey survey;
@@ -122,6 +123,7 @@ static void post_news(struct notifier *notifier)
             undelivered[0] = '\0';
     } else if (deliver(notifier, &message, &error)) {
         lockctl_note("%s; the message will be retried", error.text);
+        notifier->failures++;
         snprintf(undelivered, HF_NOTE_SIZE, "%.*s", HF_NOTE_SIZE - 1,
                  error.text);
     } else {
@@ -129,6 +131,22 @@ static void post_news(struct notifier *notifier)
         undelivered[0] = '\0';
         tracker_delivered(&notifier->tracker);
     }
+}
+
+/*
+ * A server that cannot deliver leaves the lock to another, which may reach the
+ * chat. It still acts as the holder until its message is delivered, because
+ * only it knows what has begun and ended meanwhile.
+ */
+static enum notify_holder elect(struct notifier *notifier)
+{
+    if (!notifier->report.undelivered[0])
+        notifier->failures = 0;
+    if (notifier->failures < FAILURES_TO_RESIGN ||
+        !notifier->tracker.is_posting)
+        return election_run(&notifier->election);
+    election_resign(&notifier->election);
+    return HOLDER_SELF;
 }
 
 /* Returns an error only if another round would not help. */
@@ -151,7 +169,7 @@ static enum hf_err run_round(struct notifier *notifier, struct hf_error *error)
     if (notifier->survey.is_moving)
         election_resign(&notifier->election);
     if (!err)
-        holder = election_run(&notifier->election);
+        holder = elect(notifier);
     tracker_begin(&notifier->tracker, sys->steady(sys).ns / 1000000,
                   summary_day(sys), holder);
     survey_run(&notifier->survey);

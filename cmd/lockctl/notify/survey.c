@@ -86,6 +86,9 @@ static void see_job(struct survey *survey, enum notify_source source,
         .recovery_id = has_recovered ? job->recovery.at_ms : 0,
     };
 
+    /* The message would change such a key, or lockctl take it for an option. */
+    if (strchr(job->last.key, '@') || job->last.key[0] == '-')
+        command = phrase_of("lockctl jobs");
     /* A reserved key is confidential, so tell no more than the metrics do. */
     if (job->is_reserved) {
         subject = phrase_of("job reserved-%s", job->alias);

@@ -597,7 +597,8 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
     const struct hf_map_config *config = op->core->options.map;
 
     if (!class->entity || !config || !config->map.entity[0] ||
-        hf_map_is_entity(&config->map, op->request->key))
+        hf_map_is_entity(&config->map, op->request->key) ||
+        is_notifier(op->request))
         return true;
     hf_op_fail(
         op, HF_ERR_DENIED,
@@ -617,8 +618,9 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
     const char *key = op->request->key;
     unsigned slot = hf_key_slot(key);
 
-    if (!class->slots || (op->request->in.acquire.mode == HF_EXCLUSIVE &&
-                          slot && slot <= class->slots))
+    if (!class->slots || is_notifier(op->request) ||
+        (op->request->in.acquire.mode == HF_EXCLUSIVE && slot &&
+         slot <= class->slots))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "class %s has slots: use lockrun, or lock one of KEY/slot-1 to "
