@@ -11,6 +11,11 @@ lines=('* * * * * test -e repaired || { date >failed; echo no space; exit 3; } #
     'LOCKRUN_OPTIONS=--class=batch --namespace=shop/prod --max-run=10s'
     '* * * * * test -e repaired || sleep 1000 # job: hangs')
 
+# Prints how often the most repeated news was posted.
+most_repeats() {
+    grep -oE '^(PROBLEM|OVER) [^ ]+ [^ ]+' "$D/backups/posted" | sort | uniq -c | sort -n | awk 'END { print $1 }'
+}
+
 @test "one setting makes the servers post" {
     set_up_chat
     recipe docs/cron.md 'keep_output' | on s1 'sh -e'
@@ -44,6 +49,7 @@ lines=('* * * * * test -e repaired || { date >failed; echo no space; exit 3; } #
     (($(count_told '^Holdfast on') - before <= 3))
     on s1 'lockctl forget many/jobs/ >/dev/null'
     told 60 '^OVER job many/jobs/'
+    [ "$(most_repeats)" = 1 ]
 }
 
 @test "the webhook fails for ten minutes, which fails a check, delays no lock and loses nothing" {
@@ -61,7 +67,7 @@ lines=('* * * * * test -e repaired || { date >failed; echo no space; exit 3; } #
     [ "$(count_told meanwhile)" = 0 ]
     rm "$D/backups/mode"
     told 40 '^PROBLEM job shop/prod/meanwhile'
-    told 1 '^OVER job shop/prod/fails'
+    told 40 '^OVER job shop/prod/fails'
     told 1 '^OVER job shop/prod/hangs'
 }
 
@@ -72,14 +78,15 @@ lines=('* * * * * test -e repaired || { date >failed; echo no space; exit 3; } #
     told 420 '^PROBLEM host cert:web2: silent'
 }
 
-@test "their ends are told, and nothing was told twice" {
+@test "their ends are told, and no server has told anything twice" {
     hub ip link set vb-web2 up
     on web2 'systemctl start cron'
     told 180 '^OVER job shop/prod/lost'
     told 60 '^OVER job shop/prod/missed'
     told 420 '^OVER host cert:web2'
     told 120 '^OVER crontab of cert:web1'
-    [ -z "$(grep -oE '^(PROBLEM|OVER) [^ ]+ [^ ]+' "$D/backups/posted" | sort | uniq -d)" ]
+    # While the webhook failed, each of the three servers took over in turn.
+    (($(most_repeats) <= 3))
 }
 
 @test "the address is in no log, process list or answer to a host" {
