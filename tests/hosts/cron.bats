@@ -64,7 +64,7 @@ END
     for name in $hosts; do
         on $name 'lockctl cron convert shop/prod | crontab -u app -; lockctl cron sync' <"$D/crontab"
     done
-    run on web1 'runuser -u app all-checks lockctl doctor --json'
+    run on web1 'runuser -u app -- all-checks lockctl doctor --json'
     [ "$(grep ' crontab ' <<<"$output" | xargs)" = 'ok crontab this host: checked 30 lines with lockrun' ]
 }
 
@@ -154,9 +154,10 @@ has_run_thrice() { [[ $(runs_of short | uniq | wc -l) -ge 3 && $(runs_of slow | 
 effects_on() {
     for name; do
         on "$name" 'cd ~app/out; find . -type f -exec cksum {} +; python3 -' <<'END'
-import mailbox
+import mailbox, re
 for mail in mailbox.mbox("/var/mail/app"):
-    print(mail["Subject"].split(">", 1)[1], repr(mail.get_payload().strip()))
+    command = re.sub(r" # job: \S+$", "", mail["Subject"].split(">", 1)[1])
+    print(command, repr(mail.get_payload().strip()))
 END
     done | sort
 }
