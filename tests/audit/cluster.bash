@@ -26,7 +26,7 @@ while_away() {
     mkdir -p "$D/other"
     serve --etcd-state="$D/other"
     "$@"
-    lockctl jobs >/dev/null
+    lockctl jobs --since=1d >/dev/null
     arbiter_stop
     ctl put other x
     ctl compact --physical "$(revision)"

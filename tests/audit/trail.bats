@@ -28,8 +28,8 @@ teardown() {
 
 now() { date +@%s.%3N; }
 has_metric() { ask GET /metrics | grep -x "holdfast_trail_$1"; }
-# Waits until the trail has caught up with the store. `lockctl jobs` waits for that.
-settle() { lockctl jobs >/dev/null; }
+# Waits until the trail has caught up with the store. `lockctl jobs --since=1d` waits for that.
+settle() { lockctl jobs --since=1d >/dev/null; }
 
 # start_job KEY: take the key for a run of a job.
 start_job() { answers 201 POST "/v1/locks/$1" "{\"ttl_ms\":600000,\"started_ms\":${EPOCHSECONDS}000}"; }
@@ -429,7 +429,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     serve
     exits 0 'held by' lockaudit who t/n/k --at "$first"
     exits 2 'row in the history is damaged' lockaudit who t/n/k --at "$second"
-    exits 0 'runs may be missing' lockctl jobs
+    exits 0 'runs may be missing' lockctl jobs --since=1d
     lockctl jobs --check
     lacks "$D/log" damaged
 }
@@ -543,7 +543,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     rm "$D/behind"
     within 60 eval 'lockaudit export | grep "step_ms.:[45]"'
     exits 1 't/n/k: its last run failed' lockctl jobs --check
-    exits 0 'runs may be missing' lockctl jobs
+    exits 0 'runs may be missing' lockctl jobs --since=1d
     exits 0 'runs may be missing' lockctl history --since=1h
     exits 0 'exit 1' lockctl history
     [[ $output != *missing* ]]
@@ -592,7 +592,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     HOLDFAST_STORE=unix:$D/second run lockrun --key=t/n/k -- true
     exits 0 '"refused":2' from_afar lockctl jobs --json
     arbiter_stop
-    exits 0 'that one arbiter has refused are not counted' from_afar lockctl jobs
+    exits 0 'that one arbiter has refused are not counted' from_afar lockctl jobs --since=1d
 }
 
 @test "who does not answer nobody from an older copy of the embedded store" {
@@ -623,7 +623,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 0 'held by' from_afar lockaudit who t/n/k --at "$during"
     exits 0 ok from_afar env PATH=/usr/bin:/bin "$HF_BUILD/lockctl" history t/n/k
     [[ $output != *missing* ]]
-    HOLDFAST_STORE=unix:$D/second exits 0 'runs may be missing' lockctl jobs
+    HOLDFAST_STORE=unix:$D/second exits 0 'runs may be missing' lockctl jobs --since=1d
     from_afar lockaudit tail --once --sink="$D/sink"
     lockaudit export --sink="$D/sink" | lockaudit check - | grep 'holds 1, keys 1, gaps 0'
 }
@@ -684,7 +684,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     ctl compact --physical "$(revision)"
     rm "$trail"*
     on_etcd
-    exits 0 'runs may be missing' lockctl jobs t/n/k
+    exits 0 'runs may be missing' lockctl jobs --since=1d t/n/k
     # Only a progress notification tells of this revision, and the first watch was compacted.
     ctl put other 3
     lockctl jobs --check t/n/k
@@ -979,7 +979,7 @@ assert len(holds) == 6001 and holds["t/n/k"] == 1'
         take t/n/renewed
         session=$(member session <"$D/body")
         renewals 'without questions'
-        while from_afar lockctl jobs && from_afar lockaudit who t/n/long; do :; done >/dev/null 3>&- &
+        while from_afar lockctl jobs --since=1d && from_afar lockaudit who t/n/long; do :; done >/dev/null 3>&- &
         pids+=($!)
         renewals 'during questions'
     fi
