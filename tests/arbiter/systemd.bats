@@ -113,3 +113,11 @@ has_metric() {
     echo "$output" | tail -n 1
     [ "$status" = 0 ]
 }
+
+@test "the example unit of the notifier is valid" {
+    command -v systemd-analyze >/dev/null || skip 'no systemd-analyze'
+    sed "s|/usr/local/bin/lockctl|$(command -v lockctl)|" \
+        "$HF_SRC/examples/holdfast-notify.service" >"$D/holdfast-notify.service"
+    exits 0 '' systemd-analyze verify --man=no "$D/holdfast-notify.service"
+    [[ $output != *holdfast-notify* ]]
+}
