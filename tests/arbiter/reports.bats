@@ -142,7 +142,10 @@ END
     locks t/n default
     answers 410 PUT "/v1/sessions/$(printf %032d 1)"
     answers 200 PUT /v1/expected/t/n/k '{"every_ms":1000}'
-    within 30 eval 'ask GET /metrics | grep ^holdfast_job_failures'
+    ask POST /v1/not-started/t/n/failed '{"status":127}'
+    for state in failed overdue; do
+        within 30 eval "ask GET /metrics | grep '^holdfast_job_failures.*state=.$state'"
+    done
     lockaudit tail --once --store="unix:$socket" --sink="$D/trail.db" --metrics="$D/audit"
     cat "$D/audit" >>"$D/body"
     python3 - "$rules" "$D/body" <<'END'
