@@ -32,7 +32,7 @@ lockctl report per-record||0|
 lockctl report all||0|
 lockctl watch|-n 1 t/n/tick|0|t/n/tick
 lockctl shell|<<<ls|0|t/n/job
-lockctl release|t/n/job --token $(cat job.token)|77|force-release
+lockctl release|t/n/job --token $(cat job.token)|75|still running
 lockctl force-release|t/n/job --token $(cat job.token) --reason test|0|approve
 lockctl approve|$(cat request) --key t/n/stuck --digits $(tail -c 7 stuck.token)|0|t/n/stuck
 lockctl requests||0|
@@ -73,7 +73,7 @@ END
 # arbiter/setup.bats tests it. arbiter/join_tokens.bats tests `lockctl host enroll`.
 # `cron sync` and `run` need crontabs, and are in arbiter/job_*.bats.
 others() {
-    printf 'lockctl %s\n' logout doctor 'class lint' 'cron '{convert,sync} run 'host enroll' \
+    printf 'lockctl %s\n' logout doctor notify 'class lint' 'cron '{convert,sync} run 'host enroll' \
         'cluster '{snapshot,backup,unpack,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{init,check,write,run} \
         's3 '{put,get,guard,status,check}
