@@ -16,7 +16,7 @@ crontabs_setup() {
     export TZ=UTC
     for host; do
         mkdir -p "$host"/{etc/cron.d,var/lib,var/spool/cron/crontabs}
-        mkdir -m 1777 "$host/var/tmp"
+        mkdir -m 1777 "$host/var/tmp" "$host/shm"
         cp /etc/{hosts,debian_version,ld.so.cache} "$host/etc/"
         printf '%s\n' "root:x:0:0::$D:/bin/sh" "app:x:4242:4242::$D:/bin/sh" >"$host/etc/passwd"
         printf '%s\n' root:x:0: app:x:4242: >"$host/etc/group"
@@ -31,8 +31,8 @@ crontabs_setup() {
 it_is() {
     local offset=$((monday + ($1 - 1) * 86400 + $(date -d "1970-01-01 $2" +%s) + 2 - EPOCHSECONDS))
     # libc takes the place of jemalloc, with which libfaketime cannot start.
-    clock=(env "LD_PRELOAD=$(faketime now printenv LD_PRELOAD) libc.so.6" "FAKETIME=+$offset" NO_FAKE_STAT=1
-        FAKETIME_DONT_FAKE_MONOTONIC=1)
+    clock=(env "LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) libc.so.6"
+        "FAKETIME=+$offset" NO_FAKE_STAT=1 FAKETIME_DONT_FAKE_MONOTONIC=1)
     arbiter() { exec "${clock[@]}" arbiter "$@"; }
     arbiter_stop
     arbiter_run --store="sqlite:$D/state/lock.db" --classes="$D/classes" \
@@ -42,7 +42,7 @@ it_is() {
 # at HOST COMMAND...: run COMMAND as root on HOST.
 at() {
     on "$1" unshare --mount --uts sh -ec 'hostname "$0"; mount --bind "$0/var" /var
-        mount --bind "$0/etc" /etc; exec "$@"' "$1" "${clock[@]}" "${@:2}"
+        mount --bind "$0/shm" /dev/shm; mount --bind "$0/etc" /etc; exec "$@"' "$1" "${clock[@]}" "${@:2}"
 }
 
 # operator ARGUMENT...: run lockctl on the arbiter's socket.

@@ -27,7 +27,7 @@ teardown() {
 }
 
 notifier_start() {
-    LD_PRELOAD=$(faketime -f +0 printenv LD_PRELOAD) FAKETIME='+0 x5' \
+    LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) FAKETIME='+0 x5' \
         lockctl notify 2>>notify.log 3>&- &
     notifier=$!
     pids=("$notifier" "${pids[@]}")
