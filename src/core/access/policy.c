@@ -238,12 +238,6 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
     return NULL;
 }
 
-/* The notifier gets its lock whatever clients and keys the classes name. */
-static bool is_notifier(const struct hf_request *request)
-{
-    return request->caller.sees_all && strcmp(request->key, HF_NOTIFY_KEY) == 0;
-}
-
 static bool admits_client(const struct hf_op *op, const struct hf_class *class)
 {
     const char *names = op->request->caller.names;
@@ -290,7 +284,7 @@ bool hf_policy_may_lock(const struct hf_op *op, const char *class_name,
  */
 static bool allows_client(struct hf_op *op, const struct hf_class *class)
 {
-    if (admits_client(op, class) || is_notifier(op->request))
+    if (admits_client(op, class))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "you are not among those who may lock with class %s (allow)",
@@ -307,8 +301,6 @@ static bool allows_key(struct hf_op *op, const struct hf_class *class)
     const struct hf_class *reserver =
         find_reserver(op->core, class, op->request->key);
 
-    if (is_notifier(op->request))
-        return true;
     if (reserver)
         hf_op_fail(
             op, HF_ERR_DENIED,
@@ -597,8 +589,7 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
     const struct hf_map_config *config = op->core->options.map;
 
     if (!class->entity || !config || !config->map.entity[0] ||
-        hf_map_is_entity(&config->map, op->request->key) ||
-        is_notifier(op->request))
+        hf_map_is_entity(&config->map, op->request->key))
         return true;
     hf_op_fail(
         op, HF_ERR_DENIED,
@@ -618,9 +609,8 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
     const char *key = op->request->key;
     unsigned slot = hf_key_slot(key);
 
-    if (!class->slots || is_notifier(op->request) ||
-        (op->request->in.acquire.mode == HF_EXCLUSIVE && slot &&
-         slot <= class->slots))
+    if (!class->slots || (op->request->in.acquire.mode == HF_EXCLUSIVE &&
+                          slot && slot <= class->slots))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "class %s has slots: use lockrun, or lock one of KEY/slot-1 to "
@@ -659,7 +649,7 @@ static bool allows_owner(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
 
-    if (!op->core->options.in_arbiter || is_notifier(request) ||
+    if (!op->core->options.in_arbiter ||
         !hf_key_is_of_other(request->key, request->caller.identity))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
@@ -753,6 +743,12 @@ static bool allows_now(struct hf_op *op, const struct hf_class *class)
     return hf_quota_pay(op, class);
 }
 
+/* No rule of a class keeps the notifier from its lock. */
+static bool is_notifier(const struct hf_request *request)
+{
+    return request->caller.sees_all && strcmp(request->key, HF_NOTIFY_KEY) == 0;
+}
+
 bool hf_policy_admits(struct hf_op *op)
 {
     const struct hf_request_row *row = hf_request_row(op->request);
@@ -763,11 +759,11 @@ bool hf_policy_admits(struct hf_op *op)
     if (!row->names_class || row->rules == HF_RULES_CLASS)
         return true;
     class = hf_policy_class(op);
-    if (!class || !allows_client(op, class))
+    if (!class || !(is_notifier(op->request) || allows_client(op, class)))
         return false;
     if (row->rules == HF_RULES_SESSION)
         return allows_session(op, class);
-    return allows_lock(op, class) &&
+    return (is_notifier(op->request) || allows_lock(op, class)) &&
            (row->rules == HF_RULES_LOCK || allows_now(op, class));
 }
 
@@ -818,8 +814,9 @@ bool hf_policy_still_allows(struct hf_op *op)
         hf_op_fail(op, HF_ERR_OUTDATED,
                    "class %s has just been changed; begin again", class->name);
     else
-        return allows_client(op, class) && allows_mode(op, class) &&
-               allows_key(op, class) && allows_lease(op, class);
+        return is_notifier(op->request) ||
+               (allows_client(op, class) && allows_mode(op, class) &&
+                allows_key(op, class) && allows_lease(op, class));
     return false;
 }
 
