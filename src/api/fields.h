@@ -117,6 +117,7 @@ extern const struct hf_field hf_cron_job_fields[];
         HF_FIELD_AS("parts", type, at parts, U32, ALWAYS),                     \
         HF_FIELD_AS("zone", type, at zone, TEXT, ALWAYS),                      \
         HF_FIELD_AS("problem", type, at problem, TEXT, OPTIONAL),              \
+        HF_FIELD_AS("more_problems", type, at more_problems, U32, OPTIONAL),   \
         HF_FIELD_LIST_AS("cron_jobs", type, at jobs, at job_count, OPTIONAL,   \
                          hf_cron_job_fields)
 

@@ -934,6 +934,7 @@ struct hf_cron_list {
     uint32_t parts;
     char zone[HF_ZONE_TEXT_SIZE];
     char problem[HF_NOTE_SIZE]; /* why one of the lines cannot run, or "" */
+    uint32_t more_problems;     /* how many it has besides that */
     struct hf_cron_job *jobs;   /* in the caller's memory */
     size_t job_count;
 };
@@ -946,7 +947,8 @@ struct hf_cron_host {
     int64_t seen_ms; /* its last CRON_SYNC, in ms since 1970 */
     bool is_silent;  /* It has sent none for 15 minutes in which the store
                         served. */
-    char problem[HF_NOTE_SIZE]; /* that of one of its lists; not escaped */
+    /* The first of its lists, and how many more they have; not escaped. */
+    char problem[HF_NOTE_SIZE];
 };
 struct hf_cron_hosts_in {
     char after[HF_KEY_HASH_SIZE]; /* the last id of the previous page */

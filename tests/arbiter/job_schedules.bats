@@ -259,6 +259,8 @@ teardown() { arbiter_teardown; }
         OPTIONS=$options has_crontab web1 '0 3 * * * root dump -psecret # job: dump'
         exits 1 'cert:web1: /etc/cron.d/app:3: lockrun refuses this line' operator jobs --check
     done
+    OPTIONS=--class=batch has_crontab web1 '0 3 * * * root dump' '0 4 * * * root load'
+    exits 1 'cert:web1: 2 problems, such as /etc/cron.d/app:3' operator jobs --check
     has_crontab web1 '0 3 * * * root dump secret # job: dump' '0 4 * * * root load # job: dump'
     exits 1 'app:4: its name is also that of another command' operator jobs --check
     has_crontab web1 '0 3 * * * root A=secret dump secret' '0 4 * * * root load # job: dump%secret'

@@ -28,7 +28,7 @@ teardown() {
 
 notifier_start() {
     LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) FAKETIME='+0 x5' \
-        lockctl notify 2>>notify.log 3>&- &
+        STATE_DIRECTORY=$D lockctl notify 2>>notify.log 3>&- &
     notifier=$!
     pids=("$notifier" "${pids[@]}")
 }
@@ -84,7 +84,8 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
     [ ! -s posted ]
     rm mode
     told ': 300 new$'
-    told '^And 2[0-9]{2} more'
+    told "^And $((300 - $(grep -c ^PROBLEM posted))) more"
+    (($(grep -c ^PROBLEM posted) > 80))
     within 60 eval 'ask GET /health | grep "no message has failed"'
 }
 
@@ -126,6 +127,39 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
     told '^PROBLEM arbiter on '
     arbiter_start --config="$D/arbiter.yaml"
     told '^OVER arbiter on '
+}
+
+@test "a notifier that starts while its arbiter is down tells that" {
+    notifier_start
+    within 60 is_elected
+    kill "$notifier"
+    arbiter_stop
+    [ "$(stat -c %a webhook)" = 600 ]
+    notifier_start
+    told '^PROBLEM arbiter on '
+}
+
+@test "thousands of open failures hide no new one" {
+    curl -sfZ --no-progress-meter --unix-socket "$socket" -d '{"status":127}' \
+        'http://a/v1/not-started/a/n/[1-5500]'
+    notifier_start
+    told ': 5500 new$'
+    run lockrun --key prod/db/backup -- false
+    told '^PROBLEM job prod/db/backup'
+}
+
+@test "a refused line hides no later one, of its user or of another" {
+    has_problems() {
+        answers 204 PUT /v1/crontabs "{\"host\":\"web7\",\"uid\":$1,\"parts\":1,\"zone\":\"0+0\",
+            \"problem\":\"line 3\",\"more_problems\":$(($2 - 1))}"
+    }
+    notifier_start
+    has_problems 0 1
+    told '^PROBLEM crontab of web7: line 3'
+    has_problems 0 2
+    told '^PROBLEM crontab of web7: 2 problems, such as line 3'
+    has_problems 1000 1
+    told '^PROBLEM crontab of web7: 3 problems'
 }
 
 @test "other users get neither the address nor the lock" {

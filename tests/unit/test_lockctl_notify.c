@@ -30,9 +30,9 @@ static void survey(struct world *world, enum notify_source source)
     for (int i = 0; i < world->findings[source]; i++) {
         struct phrase subject = phrase_of("n%d", i);
         struct phrase text = phrase_of("%s at %d", world->state, world->now);
-        const struct finding finding = {source,       subject.text,
-                                        world->state, text.text,
-                                        "look",       world->recovery_id};
+        const struct finding finding = {
+            source, subject.text,       world->state, text.text,
+            "look", world->recovery_id, false};
 
         (void)tracker_see(&world->tracker, &finding);
     }
@@ -176,6 +176,19 @@ static void a_job_that_flaps_is_told_once_an_hour(void **state)
     assert_null(strstr(world->last, "told in an hour"));
 }
 
+static void
+a_problem_that_lasts_is_told_although_its_job_has_flapped(void **state)
+{
+    struct world *world = *state;
+
+    world->findings[SOURCE_JOBS] = 1;
+    for (world->recovery_id = 1; world->recovery_id < 3; world->recovery_id++)
+        assert_told(world, MINUTE, "WAS A PROBLEM n0");
+    world->recovery_id = 0;
+    assert_told(world, 11 * MINUTE, "\nPROBLEM n0");
+    assert_quiet(world, 3 * HOUR);
+}
+
 static void restarts_and_pauses_are_no_news(void **state)
 {
     struct world *world = *state;
@@ -299,6 +312,7 @@ int main(void)
         IN_WORLD(a_failure_between_two_rounds_is_told),
         IN_WORLD(jobs_that_fail_together_are_grouped),
         IN_WORLD(a_job_that_flaps_is_told_once_an_hour),
+        IN_WORLD(a_problem_that_lasts_is_told_although_its_job_has_flapped),
         IN_WORLD(restarts_and_pauses_are_no_news),
         IN_WORLD(nothing_is_lost_while_the_chat_is_down),
         IN_WORLD(what_cannot_be_read_is_not_over),

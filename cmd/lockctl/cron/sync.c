@@ -178,6 +178,7 @@ static enum hf_err send_lists(const struct sync *sync, const char *user,
     list->uid = jobs->uid;
     snprintf(list->user, sizeof(list->user), "%s", user);
     memcpy(list->problem, jobs->problem, sizeof(list->problem));
+    list->more_problems = jobs->more_problems;
     while (list->parts < HF_CRON_PARTS_MAX && !fits_into_parts(jobs, list))
         list->parts++;
     for (list->part = 0; !err && list->part < list->parts; list->part++) {
@@ -186,6 +187,9 @@ static enum hf_err send_lists(const struct sync *sync, const char *user,
                      "the jobs of %s are too many to be watched", user);
         err = lockctl_call(sync->ctl, &request, error);
         hf_request_clear(&request);
+        /* The arbiter adds up the problems of all parts. */
+        list->problem[0] = '\0';
+        list->more_problems = 0;
     }
     free(list->jobs);
     if (!err)

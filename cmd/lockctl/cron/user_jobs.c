@@ -33,7 +33,9 @@ static void report(const struct search *search, const char *problem,
     const struct cron_finding finding = {search->line, problem, found, remedy};
     struct user_jobs *jobs = search->jobs;
 
-    if (problem && !jobs->problem[0]) {
+    if (problem && jobs->problem[0]) {
+        jobs->more_problems++;
+    } else if (problem) {
         snprintf(jobs->problem, sizeof(jobs->problem), "%.80s: %.110s",
                  crontab_where(search->line).text, problem);
         hf_utf8_replace_invalid(jobs->problem);

@@ -46,6 +46,7 @@ struct user_jobs {
     size_t count;
     bool uses_store; /* A line has our store, even if its class is not known. */
     char problem[HF_NOTE_SIZE]; /* the first, with its place; or "" */
+    uint32_t more_problems;
 };
 
 /* Returns a struct for root with the store of `ctl`, which may be closed. */

@@ -9,6 +9,8 @@
 
 /* Sizes in bytes. With these, any one item fits into a message. */
 enum { QUOTE_MAX = 600, OUTPUT_MAX = 300, LAST_LINE_MAX = 100 };
+/* After so many bytes items are only named, so that more of them fit. */
+enum { DETAILS_MAX = 1900 };
 
 /*
  * Returns a harmless look-alike if the character at `at` is markup, or else
@@ -91,22 +93,35 @@ void message_begin(struct message *message, const char *server,
     quote(&message->text, "", headline, "\n");
 }
 
-void message_add(struct message *message, const struct message_item *item)
+/* Returns false if there is no room. */
+static bool add_item(struct message *message, const struct message_item *item,
+                     bool has_details)
 {
     struct hf_buf text = HF_BUF_INIT(MESSAGE_BYTES_MAX);
+    bool fits;
 
-    quote(&text, "\n", item->label, " ");
-    quote(&text, "", item->subject, ": ");
-    quote(&text, "", item->text, "\n");
-    quote(&text, "", item->remark, "\n");
-    quote_output(&text, item->output);
-    quote(&text, "Next: `", item->command, "`\n");
-    if (text.failed ||
-        message->text.size + text.size > MESSAGE_BYTES_MAX - LAST_LINE_MAX)
-        message->left_out++;
-    else
+    quote(&text, has_details ? "\n" : "", item->label, " ");
+    quote(&text, "", item->subject, has_details ? ": " : "\n");
+    if (has_details) {
+        quote(&text, "", item->text, "\n");
+        quote(&text, "", item->remark, "\n");
+        quote_output(&text, item->output);
+        quote(&text, "Next: `", item->command, "`\n");
+    }
+    fits = !text.failed &&
+           message->text.size + text.size <= MESSAGE_BYTES_MAX - LAST_LINE_MAX;
+    if (fits)
         (void)hf_buf_add(&message->text, text.data, text.size);
     hf_buf_clear(&text);
+    return fits;
+}
+
+void message_add(struct message *message, const struct message_item *item)
+{
+    if (message->text.size < DETAILS_MAX && add_item(message, item, true))
+        return;
+    if (!add_item(message, item, false))
+        message->left_out++;
 }
 
 void message_end(struct message *message)

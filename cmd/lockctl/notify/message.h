@@ -30,7 +30,8 @@ struct message {
 /* Initializes the message with its first line, which names the sender. */
 void message_begin(struct message *message, const char *server,
                    const char *headline);
-/* Adds the item, or counts it if there is no room. Long texts are cut. */
+/* Adds the item. As the room runs out, it is only named, and then only counted.
+ * Long texts are cut. */
 void message_add(struct message *message, const struct message_item *item);
 /* Adds the number of the items that did not fit, if there are any. */
 void message_end(struct message *message);

@@ -8,11 +8,13 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "client/config.h"
 #include "client/remote/remote_open.h"
 #include "cmd/lockctl/call.h"
@@ -28,12 +30,49 @@ struct notifier {
     char server[HF_HOST_SIZE];
     struct hf_config config;
     char webhook[HF_WEBHOOK_SIZE]; /* kept while the arbiter does not answer */
+    char webhook_file[PATH_MAX];   /* keeps it across our restarts; or "" */
     struct hf_notifier_in report;
     unsigned failures; /* deliveries in a row that have failed */
     struct election election;
     struct tracker tracker;
     struct survey survey;
 };
+
+/* Without the saved address, we could not report an arbiter that has not come
+ * up after a reboot. */
+static void load_webhook(struct notifier *notifier)
+{
+    struct hf_buf text = HF_BUF_INIT(HF_WEBHOOK_SIZE);
+    const char *folder = getenv("STATE_DIRECTORY");
+
+    if (!folder)
+        return;
+    snprintf(notifier->webhook_file, sizeof(notifier->webhook_file),
+             "%s/webhook", folder);
+    if (hf_file_read(AT_FDCWD, notifier->webhook_file, &text) == 0 && text.size)
+        snprintf(notifier->webhook, sizeof(notifier->webhook), "%s", text.data);
+    hf_buf_clear(&text);
+}
+
+static void save_webhook(const struct notifier *notifier)
+{
+    struct hf_buf text = HF_BUF_INIT(HF_WEBHOOK_SIZE);
+    int errnum;
+
+    if (!notifier->webhook_file[0])
+        return;
+    (void)hf_buf_add_str(&text, notifier->webhook);
+    errnum = hf_file_write(AT_FDCWD, notifier->webhook_file, &text, 0600,
+                           HF_FILE_DURABLE);
+    hf_buf_clear(&text);
+    if (!errnum)
+        return;
+    /* The old address may have been given up because it has leaked. */
+    (void)unlink(notifier->webhook_file);
+    lockctl_note("cannot write %s: %s; after a restart, nothing is posted "
+                 "until the arbiter answers",
+                 notifier->webhook_file, strerror(errnum));
+}
 
 /* Sends our report to the arbiter, and gets the webhook. */
 static enum hf_err ask_arbiter(struct notifier *notifier,
@@ -43,8 +82,10 @@ static enum hf_err ask_arbiter(struct notifier *notifier,
                                  .in.notifier = notifier->report};
     enum hf_err err = lockctl_call(notifier->ctl, &request, error);
 
-    if (!err)
+    if (!err && strcmp(notifier->webhook, request.out.webhook) != 0) {
         memcpy(notifier->webhook, request.out.webhook, HF_WEBHOOK_SIZE);
+        save_webhook(notifier);
+    }
     hf_request_clear(&request);
     return err;
 }
@@ -209,6 +250,7 @@ static enum hf_err serve(struct notifier *notifier, struct hf_error *error)
     if (fd < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot wait for signals");
+    load_webhook(notifier);
     do
         err = run_round(notifier, error);
     while (!err && sleep_unless_stopped(&signals, fd));

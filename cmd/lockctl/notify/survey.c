@@ -18,8 +18,7 @@
 #define HEALTH_LIMIT hf_span_ms(5000)
 
 enum {
-    /* These two bound the work of one round. */
-    JOBS_MAX = 5000,
+    /* More outputs would not fit into a message. */
     OUTPUTS_MAX = 8,
     /* Recoveries are read from this long before the last reading. That covers
      * a change of the posting server, and the differences between clocks. */
@@ -103,8 +102,7 @@ static void see_job(struct survey *survey, enum notify_source source,
 static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
                              struct hf_error *error)
 {
-    struct job_query query = {
-        .states = "paused", .enough = JOBS_MAX, .skips_other_users = true};
+    struct job_query query = {.states = "paused", .skips_other_users = true};
     struct hf_jobs_out summary = {.items = NULL};
     struct history history = {.key = ""};
     size_t outputs_left = OUTPUTS_MAX;
@@ -122,10 +120,6 @@ static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
         see_job(survey, source, &history.jobs.list[i].info, &outputs_left);
     if (!err && source == SOURCE_JOBS)
         survey->jobs_read_ms = wall_ms(survey);
-    if (!err && source == SOURCE_JOBS && history.jobs.count >= JOBS_MAX)
-        err = hf_error_set(error, HF_ERR_UNAVAILABLE,
-                           "only the first %d problems of jobs are told",
-                           JOBS_MAX);
     if (!err && !summary.is_sealed && !summary.is_moving)
         tracker_complete(survey->tracker, source);
     history_clear(&history);
@@ -147,6 +141,7 @@ static void see_host(struct survey *survey, const struct hf_cron_host *host)
         /* A host that stays silent is dropped from the list after a day. */
         .state = host->is_silent ? "listed as silent" : "listed as refused",
         .text = host->is_silent ? silence.text : host->problem,
+        .is_new_if_text_changes = !host->is_silent,
         .command = "lockctl doctor # on that host",
     };
 

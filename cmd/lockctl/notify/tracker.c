@@ -19,6 +19,8 @@ enum {
     CHECK_WAIT_MS = 60 * 1000,
     NO_HOLDER_MS = 60 * 1000,
     FLAP_MS = 3600 * 1000,
+    /* A problem that has been open for this long no longer flaps. */
+    LASTING_MS = 10 * 60 * 1000,
     /* A subject flaps once so many messages have told a new problem of it, each
      * within FLAP_MS of the previous one. A repair of the servers often fails a
      * check more than once, and people then wait for its end. */
@@ -37,7 +39,7 @@ struct tracked {
     int64_t recovery_id;
     uint64_t seen_round;
     int64_t seen_ms;
-    int64_t pending_since_ms;
+    int64_t began_ms;
 
     unsigned int untold; /* problems that have begun since the last message */
     bool is_told_open;
@@ -156,8 +158,12 @@ static unsigned int flap_count(const struct tracked *entry)
     return entry->source == SOURCE_JOBS ? JOB_FLAP_COUNT : OTHER_FLAP_COUNT;
 }
 
+/* "Over" must not remain the last word about a problem that lasts. */
 static bool is_muted(const struct tracker *tracker, const struct tracked *entry)
 {
+    if (entry->phase == OPEN && !entry->is_told_open &&
+        tracker->now_ms - entry->began_ms >= LASTING_MS)
+        return false;
     return entry->told_count >= flap_count(entry) &&
            tracker->now_ms - entry->told_ms < FLAP_MS;
 }
@@ -238,12 +244,14 @@ static void see_problem(struct tracker *tracker, struct tracked *entry,
 {
     bool is_check =
         entry->source == SOURCE_CLUSTER || entry->source == SOURCE_SERVER;
-    bool is_new =
-        entry->phase != OPEN || strcmp(entry->state, finding->state) != 0;
+    bool is_new = entry->phase != OPEN ||
+                  strcmp(entry->state, finding->state) != 0 ||
+                  (finding->is_new_if_text_changes && entry->text &&
+                   strcmp(entry->text, finding->text) != 0);
 
     if (entry->phase == CLOSED)
-        entry->pending_since_ms = tracker->now_ms;
-    if (is_check && tracker->now_ms - entry->pending_since_ms < CHECK_WAIT_MS) {
+        entry->began_ms = tracker->now_ms;
+    if (is_check && tracker->now_ms - entry->began_ms < CHECK_WAIT_MS) {
         entry->phase = PENDING;
         return;
     }

@@ -33,11 +33,12 @@ struct finding {
     enum notify_source source;
     const char *subject; /* identifies the finding within its source */
     const char *state;   /* such as "failed"; another state is a new problem */
-    const char *text;    /* may change without making a new problem */
+    const char *text;
     const char *command; /* what to type next, or "" */
     /* If not 0, the problem is already over. The number tells it from other
      * such problems of the subject. */
     int64_t recovery_id;
+    bool is_new_if_text_changes;
 };
 
 /* A tracker of zeros is new. Only `has_failed` is for the caller. */

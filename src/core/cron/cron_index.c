@@ -2,6 +2,7 @@
 /* The lists of hosts; see core/cron/cron_index.h. */
 #include "core/cron/cron_index.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 #include "api/fields.h"
 #include "base/array.h"
 #include "base/fnv.h"
+#include "base/utf8.h"
 #include "base/words.h"
 
 /* ---- records ------------------------------------------------------------- */
@@ -255,6 +257,8 @@ void hf_cron_index_take_host(const struct hf_cron_index *index, size_t *at,
 {
     const struct hf_cron_entry *first = index->entries[*at];
     const size_t host_size = strlen(HF_PATH_CRON) + sizeof(to->id);
+    const char *problem = "";
+    uint64_t more = 0;
 
     *to = (struct hf_cron_host){.is_silent = true};
     memcpy(to->id, first->path + strlen(HF_PATH_CRON), sizeof(to->id) - 1);
@@ -269,9 +273,18 @@ void hf_cron_index_take_host(const struct hf_cron_index *index, size_t *at,
         if (record->silent_ms)
             continue;
         to->is_silent = false;
-        if (!to->problem[0])
-            memcpy(to->problem, record->list.problem, sizeof(to->problem));
+        more += record->list.more_problems;
+        if (!problem[0])
+            problem = record->list.problem;
+        else if (record->list.problem[0])
+            more++;
     }
+    if (more)
+        snprintf(to->problem, sizeof(to->problem),
+                 "%" PRIu64 " problems, such as %.160s", more + 1, problem);
+    else
+        snprintf(to->problem, sizeof(to->problem), "%s", problem);
+    hf_utf8_replace_invalid(to->problem);
 }
 
 void hf_cron_index_clear(struct hf_cron_index *index)

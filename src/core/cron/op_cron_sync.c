@@ -131,15 +131,18 @@ static int64_t listed_since(const struct hf_op *op,
 static void check_jobs(const struct hf_op *op, struct hf_cron_list *list)
 {
     struct hf_zone zone;
+    int64_t offset;
 
     (void)hf_zone_parse(list->zone, &zone);
+    offset = hf_zone_span_at(&zone, now_ms(op))->offset;
     for (size_t i = 0; i < list->job_count; i++) {
         struct hf_cron_job *job = &list->jobs[i];
 
         job->since_ms = 0;
         if (hf_policy_may_lock(op, job->class_name, job->key))
-            job->since_ms = listed_since(
-                op, job, hf_zone_span_at(&zone, now_ms(op))->offset);
+            job->since_ms = listed_since(op, job, offset);
+        else if (list->problem[0])
+            list->more_problems++;
         else
             snprintf(list->problem, sizeof(list->problem),
                      "the policy refuses a line of %s with the class %s; see "
