@@ -77,6 +77,9 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
     guide 'Replace a dead server'
     becomes_healthy
     job_lives
+    on web1 'lockctl cron sync'
+    on s3 'lockctl jobs | grep -F "* * * * *"; lockctl host ls | grep "^web1 .* ago "'
+    on s3 'systemctl is-active holdfast-notify'
 }
 
 @test "after a rotation of the CA, the host keeps its settings and file modes" {

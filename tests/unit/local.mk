@@ -180,7 +180,7 @@ EXTRA_DIST += tests/lib/certificates tests/lib/all-checks tests/lib/period.bash 
 # The server and TLS, with clients in the same process.
 if HAVE_OPENSSL
 net_unit_programs = tests/unit/test_arbiter_tool tests/unit/test_net_crowd \
-	tests/unit/test_net_server tests/unit/test_net_tls
+	tests/unit/test_net_server tests/unit/test_net_tls tests/unit/test_outage
 check_PROGRAMS += $(net_unit_programs)
 suite_unit += $(net_unit_programs)
 tests_unit_test_arbiter_tool_LDADD = obj/arbiter/options.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
@@ -195,6 +195,11 @@ tests_unit_test_net_tls_SOURCES = tests/unit/test_net_tls.c \
 	tests/lib/net_lab.c tests/lib/net_lab.h
 tests_unit_test_net_tls_LDADD = $(HF_UNIT_LIBS) $(HF_NET_LIBS)
 tests_unit_test_net_tls_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
+tests_unit_test_outage_SOURCES = tests/unit/test_outage.c \
+	tests/lib/net_lab.c tests/lib/net_lab.h
+tests_unit_test_outage_LDADD = $(HF_UNIT_LIBS) obj/libhf_node.a src/audit/libhf_audit.a \
+	$(HF_HTTPS_LIBS) $(HF_NET_LIBS) $(HF_EXTERN_LIBS)
+tests_unit_test_outage_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=hf_service_store,--wrap=probe_report
 endif
 
 tests_unit_test_failover_LDADD = $(tests_unit_test_open_LDADD)

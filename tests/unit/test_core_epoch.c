@@ -23,6 +23,7 @@ struct arbiter {
 };
 
 static struct hf_time now;
+static struct hf_class class;
 static struct hf_sim_world *world;
 static struct arbiter a, b;
 static struct hf_request requests[REQUESTS_MAX];
@@ -160,7 +161,7 @@ static void restore(struct hf_sim_snapshot *snapshot)
 
 static int set_up(void **state)
 {
-    static const struct hf_class *const list[] = {&hf_class_default};
+    static const struct hf_class *const list[] = {&class};
     static const struct hf_core_classes classes = {.list = list, .count = 1};
     const struct hf_sim_options store = {
         .seed = 1, .traits.shows_all_leases = true, .expires_by_itself = true};
@@ -170,6 +171,7 @@ static int set_up(void **state)
                                             .in_arbiter = true};
 
     (void)state;
+    class = hf_class_default;
     now = (struct hf_time){1};
     world = hf_sim_world_new(&store);
     hf_sim_world_advance(world, now);
@@ -372,6 +374,35 @@ static void a_grant_that_the_store_rejects_counts_as_no_write(void **state)
     assert_int_equal(acquire->out.acquire.possible_writes, 0);
 }
 
+/* Return the error of an ACQUIRE for which the store is unavailable. Keys are
+ * frozen while it waits. */
+static enum hf_err error_in_outage(const char *key)
+{
+    struct hf_request *acquire = new_acquire(&a);
+    struct hf_store_request *answer;
+
+    memcpy(acquire->key, key, strlen(key) + 1);
+    answer = begin(&a, acquire);
+    freeze_other_keys(&a);
+    (void)open_session(&a);
+    while (answer) {
+        answer->outcome = HF_OUTCOME_FAILED;
+        (void)hf_error_set(&answer->error, HF_ERR_UNAVAILABLE, "no majority");
+        answer = deliver(&a, answer);
+    }
+    assert_int_equal(answer_of(acquire), HF_ANSWER_FAILED);
+    return acquire->error.code;
+}
+
+/* After UNAVAILABLE, the job of an open class would run without its lock. */
+static void a_frozen_key_stays_closed_in_an_outage(void **state)
+{
+    (void)state;
+    class.fails_open = true;
+    assert_int_equal(error_in_outage("t/other/k"), HF_ERR_FROZEN);
+    assert_int_equal(error_in_outage("t/n/k"), HF_ERR_UNAVAILABLE);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -387,6 +418,7 @@ int main(void)
         TEST(a_freeze_does_not_spoil_the_settlement_of_a_grant),
         TEST(a_read_without_an_answer_is_no_change_of_the_epoch),
         TEST(a_grant_that_the_store_rejects_counts_as_no_write),
+        TEST(a_frozen_key_stays_closed_in_an_outage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
