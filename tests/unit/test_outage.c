@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "arbiter/net/tls.h"
 #include "arbiter/shard/probe.h"
 #include "arbiter/shard/shard.h"
+#include "base/file.h"
 #include "cli/phrase.h"
 #include "client/remote/https.h"
 #include "client/remote/remote_rules.h"
@@ -27,27 +29,61 @@ static struct phrase pem(const char *name)
     return phrase_of("%s/%s.pem", folder, name);
 }
 
-/* Returns the error of a request by a host with these files. */
-static enum hf_err error_with(struct net_lab *lab, const char *ca,
-                              const char *certificate)
+/* Returns the text of the file, which the caller frees. */
+static char *read_pem(const char *name)
 {
+    struct hf_buf text = HF_BUF_INIT(10000);
+
+    assert_int_equal(hf_file_read(AT_FDCWD, pem(name).text, &text), 0);
+    return text.data;
+}
+
+/* Returns the server's TLS, which the caller frees. */
+static struct hf_tls *start_server(struct net_lab *lab)
+{
+    struct phrase chain = pem("server"), key = pem("key"), ca = pem("ca");
+    const struct hf_tls_files files = {
+        .chain = chain.text, .key = key.text, .client_ca = ca.text};
+    struct hf_error error;
+    struct hf_tls *tls;
+
+    net_lab_init(lab);
+    net_lab_start(lab);
+    assert_int_equal(hf_tls_new(&files, &tls, &error), 0);
+    assert_int_equal(
+        hf_server_listen_tls(lab->server, "127.0.0.1", 0, tls, &error), 0);
+    return tls;
+}
+
+enum refusal { BY_ALERT, BY_RESET };
+
+/* Returns the error of a request by a host with these files. */
+static enum hf_err error_with(const char *ca, const char *certificate,
+                              enum refusal refusal)
+{
+    struct net_lab lab;
+    struct hf_tls *tls = start_server(&lab);
     const struct hf_http_request get = {.method = "GET", .target = "/"};
     struct hf_http_call call = {.request = &get, .answer = HF_BUF_INIT(1000)};
     struct phrase url =
-        phrase_of("https://127.0.0.1:%d", (int)net_lab_port(lab->server));
-    struct hf_config config = {.ca = strdup(pem(ca).text),
-                               .certificate = strdup(pem(certificate).text),
-                               .key = strdup(pem("key").text)};
+        phrase_of("https://127.0.0.1:%d", (int)net_lab_port(lab.server));
+    struct hf_config config = {.ca = read_pem(ca),
+                               .certificate = read_pem(certificate),
+                               .key = read_pem("key")};
     struct hf_http_client *http;
     struct hf_error error;
 
     assert_int_equal(
         hf_https_client_new(url.text, url.text, &config, &http, &error), 0);
     http->ops->submit(http, &call, sys.steady(&sys));
-    while (call.conn) {
-        assert_null(net_lab_next(lab));
+    while (call.conn && !(refusal == BY_RESET && call.is_sent)) {
+        assert_null(net_lab_next(&lab));
         http->ops->run(http, sys.steady(&sys));
     }
+    net_lab_stop(&lab);
+    hf_tls_free(tls);
+    while (call.conn)
+        http->ops->run(http, sys.steady(&sys));
     http->ops->close(http);
     hf_buf_clear(&call.answer);
     return call.error.code;
@@ -55,26 +91,15 @@ static enum hf_err error_with(struct net_lab *lab, const char *ca,
 
 static void trouble_with_certificates_is_no_outage(void **state)
 {
-    struct phrase chain = pem("server"), key = pem("key"), ca = pem("ca");
-    const struct hf_tls_files files = {
-        .chain = chain.text, .key = key.text, .client_ca = ca.text};
-    struct hf_error error;
-    struct net_lab lab;
-    struct hf_tls *tls;
-
     (void)state;
-    net_lab_init(&lab);
-    net_lab_start(&lab);
-    assert_int_equal(hf_tls_new(&files, &tls, &error), 0);
-    assert_int_equal(
-        hf_server_listen_tls(lab.server, "127.0.0.1", 0, tls, &error), 0);
-    assert_int_equal(error_with(&lab, "ca", "stranger"), HF_ERR_DENIED);
-    assert_int_equal(error_with(&lab, "ca", "expired"), HF_ERR_DENIED);
-    assert_int_equal(error_with(&lab, "other-ca", "host"), HF_ERR_UNVERIFIED);
-    assert_int_equal(error_with(&lab, "key", "host"), HF_ERR_UNVERIFIED);
-    assert_int_equal(error_with(&lab, "ca", "key"), HF_ERR_UNVERIFIED);
-    net_lab_stop(&lab);
-    hf_tls_free(tls);
+    assert_int_equal(error_with("ca", "stranger", BY_ALERT), HF_ERR_DENIED);
+    assert_int_equal(error_with("ca", "expired", BY_ALERT), HF_ERR_DENIED);
+    assert_int_equal(error_with("ca", "expired", BY_RESET), HF_ERR_DENIED);
+    assert_int_equal(error_with("other-ca", "host", BY_ALERT),
+                     HF_ERR_UNVERIFIED);
+    assert_int_equal(error_with("key", "host", BY_ALERT), HF_ERR_UNVERIFIED);
+    assert_int_equal(error_with("ca", "key", BY_ALERT), HF_ERR_UNVERIFIED);
+    assert_int_equal(error_with("ca", "host", BY_RESET), HF_ERR_UNAVAILABLE);
 }
 
 /* The linker gives the shard these in place of its store and its probe. */
@@ -135,6 +160,11 @@ static void a_host_recalls_only_its_own_open_class_of_that_store(void **state)
     assert_int_equal(chmod(folder, 0770), 0);
     assert_false(hf_rules_recall(&sys, "unix:a", "default", &recalled));
     assert_int_equal(chmod(folder, 0700), 0);
+    if (geteuid() == 0) {
+        assert_int_equal(chown(folder, 1, 0), 0);
+        assert_false(hf_rules_recall(&sys, "unix:a", "default", &recalled));
+        assert_int_equal(chown(folder, 0, 0), 0);
+    }
     hf_rules_forget(&sys, "unix:a", "default");
     assert_false(hf_rules_recall(&sys, "unix:a", "default", &recalled));
 }
