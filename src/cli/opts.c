@@ -151,8 +151,8 @@ static enum hf_err find_long(struct parser *parser, struct hf_opt_name word,
     return HF_ERR_OK;
 }
 
-static enum hf_err find_letter(struct parser *parser, const char *word,
-                               char letter, struct hf_opt_match *match)
+static enum hf_err find_letter(struct parser *parser, char letter,
+                               struct hf_opt_match *match)
 {
     snprintf(match->shown, sizeof(match->shown), "-%c", letter);
     for (int table = 0; table < TABLES; table++) {
@@ -166,11 +166,9 @@ static enum hf_err find_letter(struct parser *parser, const char *word,
             }
         }
     }
-    if (word[2] == '\0')
-        return hf_error_set(parser->error, HF_ERR_USAGE, "%s: no such option",
-                            word);
-    return hf_error_set(parser->error, HF_ERR_USAGE,
-                        "-%c (in \"%.64s\"): no such option", letter, word);
+    /* The rest of the word may be a password, as in -pSECRET. */
+    return hf_error_set(parser->error, HF_ERR_USAGE, "-%c: no such option",
+                        letter);
 }
 
 /* Applies an option: stores its value, or sets the action. `value` is NULL if
@@ -277,7 +275,7 @@ static enum hf_err parse_short_options(struct parser *parser, const char *word)
 {
     for (const char *letter = word + 1; *letter; letter++) {
         struct hf_opt_match match = {.row = NULL};
-        enum hf_err err = find_letter(parser, word, *letter, &match);
+        enum hf_err err = find_letter(parser, *letter, &match);
 
         if (err)
             return err;

@@ -241,7 +241,7 @@ static void unknown_options_get_a_suggestion(void **state)
                 "--timout: no such option (did you mean --timeout?)");
     run_refuses(WORDS("--frobnicate"), "--frobnicate: no such option");
     run_refuses(WORDS("-q"), "-q: no such option");
-    run_refuses(WORDS("-vq"), "-q (in \"-vq\"): no such option");
+    run_refuses(WORDS("-vqSECRET"), "-q: no such option");
     run_refuses(WORDS("-\x1b"), "-?: no such option");
 }
 
