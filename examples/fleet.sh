@@ -53,7 +53,9 @@ port=$((22000 + $$ % 2000))
 settings=(--store="sqlite:$work/lock.db" --address="localhost:$port"
     --listen="unix:$work/socket,https:127.0.0.1:$port")
 hosts=(alpha beta gamma)
-arbiter "${settings[@]}" 2>log &
+mkdir classes
+echo 'keep_output: true' >classes/batch.yaml
+arbiter "${settings[@]}" --classes=classes 2>log &
 pids+=($!)
 for ((i = 0; i < 100; i++)); do
     ! grep -q ready log || break
@@ -88,6 +90,27 @@ echo '  $ cat invoices.log'
 show <invoices.log
 [ "$(wc -l <invoices.log)" = 1 ] || { echo 'the line has not run exactly once'; exit 1; }
 
+say 'The job "export" fails, and "backup" misses its time.'
+echo '  A schedule allows ten minutes for that, so the demo uses --expect-every=1s.'
+printf '#!/bin/sh\necho "gzip: No space left on device"\nexit 1\n' >export-orders
+chmod +x export-orders
+options+=' --output-on-failure'
+line='./export-orders # job: export' start_line beta >mail 2>&1 || :
+line='true # job: backup' options="$options --expect-every=1s" start_line gamma
+# A file takes the place of the chat.
+printf 'store: unix:%s\nnotify_command: cat >message && mv message chat\n' "$work/socket" >server.yaml
+HOLDFAST_CONFIG=$work/server.yaml lockctl notify 2>>log &
+notifier=$!
+pids+=("$notifier")
+say 'The server collects problems for ten seconds, and then posts this to your chat:'
+for ((i = 0; i < 600; i++)); do
+    [ ! -e chat ] || break
+    sleep 0.1
+done
+show <chat
+kill "$notifier"
+wait "$notifier" || :
+
 say 'A service that must run exactly once waits on two hosts.'
 printf '#!/bin/sh\necho "the service runs on $DEMO_HOST"\nexec sleep 60\n' >service.sh
 chmod +x service.sh
@@ -115,6 +138,6 @@ for ((i = 0; i < 300; i++)); do
 done
 grep runs service.beta | show
 echo "  after $((SECONDS - from)) s"
-echo '  $ lockctl ls'
-(on beta lockctl ls) | cut -c 1-48 | show
+echo '  $ lockctl ls services/'
+(on beta lockctl ls services/) | cut -c 1-48 | show
 loses_power "$beta"

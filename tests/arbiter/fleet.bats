@@ -3,11 +3,12 @@
 # Tests the first part of `./dev demo`, with three hosts and an arbiter.
 load ../lib/period
 
-@test "a job runs on one host, and a service moves when its host dies" {
+@test "a job runs on one host, problems reach the chat, and a service moves when its host dies" {
     stay_in_period 60 30
     run "$HF_SRC/examples/fleet.sh"
     echo "$output"
     [ "$status" = 0 ]
     [[ $output == *'invoices sent by '@(alpha|beta)* ]]
+    [[ $output == *'PROBLEM job shop/prod/backup: '*'PROBLEM job shop/prod/export: '*'No space left'* ]]
     [[ $output == *'runs on alpha'*'runs on beta'*'services/mail '*beta* ]]
 }
