@@ -5,7 +5,9 @@
 # consecutive steps of one scenario.
 load ../hosts/hosts
 
-declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
+declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11
+    [web2]=192.0.2.12 [web3]=192.0.2.13)
+cron_hosts='web2 web3'
 
 current_version() { dpkg-deb -f "$packages"/holdfast_*.deb Version; }
 
@@ -15,6 +17,11 @@ running_program() { on "$1" "readlink /proc/\$(systemctl show -P MainPID $2)/exe
 
 short_runs() { on web1 'wc -l <short.tokens'; }
 has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
+
+has_more_reports_than() { [ "$(runs_of report | wc -l)" -gt "$1" ] || { sleep 2; false; }; }
+reports_again() { within 150 has_more_reports_than "$(runs_of report | wc -l)"; }
+# news TEXT: print the command of NEWS that contains TEXT.
+news() { grep -m 1 "^ \{7\}.*$1" "$HF_SRC/NEWS"; }
 
 @test "a cluster and a host are set up with the previous version" {
     "$HF_SRC/tests/peers/previous/build"
@@ -35,6 +42,18 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
         printf "%s\n" "ttl: {max: 7m}" "max_run: 5s" >/etc/holdfast/classes.d/brief.yaml
         lockctl policy apply'
     exits 3 '' web1 'lockrun --key=jobs/broken -- sh -c "exit 3"'
+}
+
+@test "two more hosts of the previous version share a crontab" {
+    cd "$("$HF_SRC/tests/peers/previous/build" --where)"
+    for name in $cron_hosts; do
+        tar -c holdfast_*.deb | on $name 'tar -x; dpkg -i *.deb'
+        on s1 'lockctl join-token create' | on $name 'lockctl host enroll -'
+        write_job $name report 'sleep 20'
+        printf '%s\n' SHELL=/usr/bin/lockrun LOCKRUN_OPTIONS=--class=batch '* * * * * ./report.sh' |
+            on $name 'crontab -'
+    done
+    reports_again
 }
 
 @test "a long job starts, another waits for its lock, and a short one runs every second" {
@@ -101,6 +120,23 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
     on web1 'test "$(cat waiter.token)" -gt "$(cat token)"'
     within 60 on web1 '! systemctl is-active long'
     exits 0 success web1 'systemctl show -P Result long'
+}
+
+@test "the crontab is moved as NEWS says, and its line never runs twice" {
+    reports_again
+    on s1 "$(news 'lockctl freeze')"
+    within 120 on s1 "! $(news 'lockctl ls') --json | grep token"
+    for name in $cron_hosts; do
+        on $name 'apt-get update && apt-get install -y holdfast'
+        on $name "$(news 'cron convert')"
+        reports_again
+        reports_again
+    done
+    on s1 "$(news 'lockctl forget'); $(news 'lockctl thaw')"
+    reports_again
+    [ -z "$(runs_of report | uniq -d)" ]
+    exits 0 shop/prod/report s1 'lockctl jobs'
+    [[ $output != *local/batch/* ]]
 }
 
 @test "the history from before the upgrade is still there, and lockaudit check passes" {
