@@ -7,7 +7,7 @@
  * has taken place, or the store record has changed. The periodic rounds run
  * alongside the requests. See docs/internals/etcd-seal.md.
  *
- * Each handle remembers the last put of the store record, normally in a local
+ * Each handle remembers its own last acknowledged put, normally in a local
  * state file. A handle with such a file also rewrites a key of its own from
  * time to time, the canary key, whose revision would fall in a rollback. If a
  * check fails, the store is sealed.
