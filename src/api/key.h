@@ -108,7 +108,7 @@ size_t hf_key_namespace_size(const char *key);
 
 /*
  * Slots let N jobs run under one KEY. Each slot is an ordinary key: KEY/slot-1,
- * KEY/slot-2 and so on. See docs/internals/slots.md.
+ * KEY/slot-2 and so on. See "A slot is a key" in docs/decisions.md.
  */
 #define HF_KEY_SLOT "/slot-"
 enum { HF_SLOTS_MAX = 256 };

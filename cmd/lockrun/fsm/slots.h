@@ -6,7 +6,7 @@
  * module cannot let too many jobs run.
  *
  * A job that finds no free slot looks again after a random pause. See
- * docs/internals/slots.md.
+ * "A slot is a key" in docs/decisions.md.
  */
 #ifndef LOCKRUN_SLOTS_H
 #define LOCKRUN_SLOTS_H
