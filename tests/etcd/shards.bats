@@ -370,6 +370,50 @@ daily_jobs_are_in() {
     daily_jobs_are_in a b
 }
 
+# syncs NAMESPACE...: run cron sync on a host that has one line for each NAMESPACE.
+syncs() {
+    [ "$UID" = 0 ] && unshare --mount true || skip 'needs root and namespaces'
+    mkdir -p "$D"/host/{cron.d,var/lib}
+    printf "SHELL=$(type -P lockrun)
+LOCKRUN_OPTIONS=--class=batch --namespace=%s
+* * * * * root true # job: k\n" "$@" >"$D/host/cron.d/app"
+    unshare --mount sh -ec 'mount --bind "$0/cron.d" /etc/cron.d; mount --bind "$0/var" /var
+        exec lockctl cron sync' "$D/host"
+}
+states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs; }
+
+@test "a listed job is watched by its own cluster only, also after a move" {
+    serve old a 'coord: [a]'
+    move a
+    syncs t/n e/n e/missed
+    serve new 'a b' "$ENTITY_B"
+    move b
+    syncs t/n e/n e/missed
+    [ "$(states)" = 'e/missed/k new e/n/k new t/n/k new' ]
+
+    # See tests/etcd/cron_line.bats for these variables.
+    later=(env "LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) libc.so.6"
+        "ASAN_OPTIONS=${ASAN_OPTIONS-}:allocator_release_to_os_interval_ms=-1"
+        FAKETIME=+12m FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1)
+    arbiter() { exec "${later[@]}" arbiter "$@"; }
+    serve later 'a b' "$ENTITY_B"
+    within 30 is_ready
+    for key in t/n/k e/n/k; do "${later[@]}" lockrun --class=batch --key=$key -- true; done
+    [ "$(states)" = 'e/missed/k overdue e/n/k ok t/n/k ok' ]
+    [ "$(states --cluster=a)" = 't/n/k ok' ]
+}
+
+@test "while one cluster is sealed, the other still gets the lists of the hosts" {
+    serve one 'a b' "$ENTITY_B"
+    move a b
+    "$etcdctl" --endpoints="$url_a" del --prefix "/$BATS_TEST_NUMBER/"
+    within 30 eval '! lockrun --key=t/n/k -- true'
+    run syncs t/n e/n
+    echo "$output"
+    [[ $status != 0 && $output == *'cluster a'* ]]
+    [ "$(states --cluster=b)" = 'e/n/k new' ]
+}
+
 @test "a wrong map is reported with its line" {
     wrong() {
         printf '%s\n' 'clusters: {a: "etcd:http://127.0.0.1:1"}' "$1" >"$D/c.yaml"
