@@ -11,6 +11,7 @@
 
 #include "audit/archive.h"
 #include "base/json.h"
+#include "base/utc.h"
 #include "cmd/lockaudit/lockaudit.h"
 
 struct copy {
@@ -42,7 +43,8 @@ static struct hf_sink_options archive_of(struct lockaudit *audit,
  * `last` is the position of the archive's last row. If even the sink's oldest
  * row is newer, the sink may have deleted rows that were never archived. In
  * that case, append a gap marker to the archive, so that the archive does not
- * look complete.
+ * look complete. In an import the roles are reversed, because old segments of
+ * the archive may have expired.
  */
 static enum hf_err record_gap(struct copy *copy,
                               const struct hf_audit_position *last,
@@ -64,9 +66,10 @@ static enum hf_err record_gap(struct copy *copy,
     if (!count || hf_audit_position_compare(&oldest.at, &gap.at) <= 0)
         return HF_ERR_OK;
     fprintf(stderr,
-            "lockaudit: the archive has a gap after revision %" PRIu64
-            ": the sink no longer reaches back to it\n",
-            last->revision);
+            "lockaudit: the %s has a gap after revision %" PRIu64
+            ": the %s no longer reaches back to it\n",
+            copy->archives ? "archive" : "sink", last->revision,
+            copy->archives ? "sink" : "archive");
     memcpy(gap.cluster, next->cluster, sizeof(gap.cluster));
     return copy->to->ops->append(copy->to, &gap, 1, error);
 }
@@ -83,10 +86,9 @@ static enum hf_err copy_some(struct copy *copy, size_t count,
     struct hf_audit_position last = {.epoch = 0};
     size_t run_length = 1;
 
-    if (copy->archives &&
-        copy->to->ops->last(copy->to, first->lineage, &last, error))
+    if (copy->to->ops->last(copy->to, first->lineage, &last, error))
         return error->code;
-    if (hf_audit_position_compare(first, &last) <= 0) {
+    if (copy->archives && hf_audit_position_compare(first, &last) <= 0) {
         if (last.epoch != first->epoch) {
             last.epoch = first->epoch;
             last.revision = HF_REVISION_MAX;
@@ -112,8 +114,9 @@ static enum hf_err copy_some(struct copy *copy, size_t count,
 }
 
 /*
- * Open an archive for appending, but only if it is intact. Adding new files to
- * an archive that was tampered with would make it look well maintained.
+ * Open an archive for appending, but only if its end is intact. Adding new
+ * files to an archive that was tampered with would make it look well
+ * maintained.
  */
 static enum hf_err open_intact(const struct hf_sink_options *archive,
                                struct hf_sink **sink, struct hf_error *error)
@@ -208,6 +211,8 @@ enum hf_err lockaudit_verify(struct lockaudit *audit, struct hf_error *error)
     audit->status = err ? 1 : 0;
     if (audit->is_json) {
         hf_json_begin_line(&json, &audit->out);
+        hf_json_u64(&json, "first", proof.first);
+        hf_json_i64(&json, "from_ms", proof.from_ms);
         hf_json_u64(&json, "segments", proof.segments);
         hf_json_u64(&json, "rows", proof.rows);
         hf_json_text(&json, "head", proof.head);
@@ -219,6 +224,12 @@ enum hf_err lockaudit_verify(struct lockaudit *audit, struct hf_error *error)
     } else if (err) {
         (void)hf_buf_printf(&audit->out, "%s\n", error->text);
     } else {
+        if (proof.first > 1)
+            (void)hf_buf_printf(
+                &audit->out,
+                "begins at %s with segment %" PRIu64
+                "; older segments have expired or were removed\n",
+                hf_utc_print_ms(proof.from_ms, 0).text, proof.first);
         (void)hf_buf_printf(&audit->out,
                             "intact: segments %" PRIu64 ", rows %" PRIu64
                             ", head %s\n",

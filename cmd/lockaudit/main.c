@@ -107,7 +107,7 @@ static const struct hf_command commands[] = {
      .summary = "Add the new rows of a sink to an archive.",
      .intro = "ARCHIVE is a folder or s3://BUCKET/PREFIX.",
      .details = "Files in an archive are never replaced. The command adds "
-                "nothing to an archive whose files have been changed.",
+                "nothing to an archive whose last two files have been changed.",
      .is_common = true,
      .operands_least = 1,
      .operands_most = 1,
@@ -117,7 +117,7 @@ static const struct hf_command commands[] = {
      .operands = "ARCHIVE",
      .summary = "Check that an archive has not been changed.",
      .intro = "The command reads every byte, and names the first file that "
-              "was changed or removed.",
+              "was changed or removed. The oldest files may have expired.",
      .is_common = true,
      .options = verify_rows,
      .operands_least = 1,

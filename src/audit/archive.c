@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "blob/blob.h"
@@ -37,6 +38,9 @@ struct archive {
     size_t capacity;
     bool is_sorted;
     uint64_t unread;
+    /* The number of the oldest segment, or 1 if there is none. Earlier segments
+     * have expired. */
+    uint64_t first;
     /* The hash that segment `unread` must have, as recorded in the header of
      * the next segment. */
     char unread_hash[HF_SEGMENT_HASH_SIZE];
@@ -113,6 +117,11 @@ static enum hf_err remember_header(struct archive *archive,
     return HF_ERR_OK;
 }
 
+static bool has_unread(const struct archive *archive)
+{
+    return archive->unread >= archive->first;
+}
+
 static enum hf_err read_older(struct archive *archive, struct hf_error *error)
 {
     struct hf_segment segment = {.number = 0};
@@ -128,29 +137,41 @@ static enum hf_err read_older(struct archive *archive, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-static void raise_highest(void *context, const char *name, size_t size)
+/* The lowest and the highest segment number in a listing, or 0 for none. */
+struct number_range {
+    uint64_t lowest;
+    uint64_t highest;
+};
+
+static void widen_range(void *context, const char *name, size_t size)
 {
     uint64_t number = strtoull(name, NULL, 10);
-    uint64_t *highest = context;
+    struct number_range *range = context;
 
-    if (number > *highest && size == strlen(file_name(1).text) &&
-        strncmp(name, file_name(number).text, size) == 0)
-        *highest = number;
+    if (!number || size != strlen(file_name(1).text) ||
+        strncmp(name, file_name(number).text, size) != 0)
+        return;
+    if (!range->lowest || number < range->lowest)
+        range->lowest = number;
+    if (number > range->highest)
+        range->highest = number;
 }
 
-/* Find the number of the last segment, and forget the headers read so far. */
+/* Find the numbers of the first and the last segment, and forget the headers
+ * read so far. */
 static enum hf_err rescan(struct archive *archive, struct hf_error *error)
 {
-    uint64_t highest = archive->head.number;
+    struct number_range range = {0, 0};
     uint64_t before;
 
     do {
-        before = highest;
+        before = range.highest;
         if (archive->files->ops->list(archive->files, file_name(before).text,
-                                      raise_highest, &highest, error))
+                                      widen_range, &range, error))
             return hf_error_wrap(error, "%.300s", archive->url);
-    } while (highest > before);
-    archive->unread = highest;
+    } while (range.highest > before);
+    archive->first = MAX(range.lowest, 1);
+    archive->unread = MAX(range.highest, archive->head.number);
     archive->count = 0;
     return HF_ERR_OK;
 }
@@ -166,8 +187,8 @@ static enum hf_err archive_last(struct hf_sink *sink, const char *lineage,
         return HF_ERR_OK;
     }
     memset(last, 0, sizeof(*last));
-    for (size_t i = 0; i < archive->count || (archive->unread && !last->epoch);
-         i++) {
+    for (size_t i = 0;
+         i < archive->count || (has_unread(archive) && !last->epoch); i++) {
         if (i == archive->count && read_older(archive, error))
             return error->code;
         if (strcmp(archive->known[i].last.lineage, lineage) == 0 &&
@@ -315,7 +336,7 @@ static enum hf_err archive_read(struct hf_sink *sink,
     struct archive *archive = (struct archive *)sink;
 
     *count = 0;
-    while (archive->unread) {
+    while (has_unread(archive)) {
         if (read_older(archive, error))
             return error->code;
     }
@@ -375,10 +396,12 @@ enum hf_err hf_sink_archive_open(const struct hf_sink_options *options,
     return HF_ERR_OK;
 }
 
-static enum hf_err verify(struct archive *archive, const char *head,
-                          struct hf_archive_proof *proof,
+/* Verify the segments from number `first` to the last. */
+static enum hf_err verify(struct archive *archive, uint64_t first,
+                          const char *head, struct hf_archive_proof *proof,
                           struct hf_error *error)
 {
+    proof->first = first;
     /*
      * An empty archive must fail verification, because somebody may have
      * deleted all its files. So always try to fetch the first segment.
@@ -387,21 +410,26 @@ static enum hf_err verify(struct archive *archive, const char *head,
         struct hf_segment segment = {.number = 0};
         char *lines = NULL;
 
-        if (fetch_segment(archive, proof->segments + 1, &segment, &lines,
+        if (fetch_segment(archive, first + proof->segments, &segment, &lines,
                           error))
             return error->code;
         free(lines);
-        if (strcmp(segment.previous, proof->head) != 0)
+        if (!proof->segments)
+            proof->from_ms = segment.from_ms;
+        /* Only segment 1 is known to have no predecessor. */
+        if ((proof->segments || first == 1) &&
+            strcmp(segment.previous, proof->head) != 0)
             return report_broken_chain(archive, segment.number, error);
         memcpy(proof->head, segment.hash, sizeof(proof->head));
         proof->rows += segment.rows;
         if (head && strcmp(head, segment.hash) == 0)
             head = NULL;
-    } while (++proof->segments < archive->unread);
+    } while (first + ++proof->segments <= archive->unread);
     if (head)
         return hf_error_set(error, HF_ERR_DAMAGED,
                             "%.300s: no segment has the hash %s: the archive "
-                            "was shortened or rewritten, or it is another one",
+                            "was shortened or rewritten, or it is another one, "
+                            "or that segment has expired",
                             archive->url, head);
     return HF_ERR_OK;
 }
@@ -411,20 +439,25 @@ enum hf_err hf_archive_check(struct hf_sink *sink, struct hf_error *error)
     struct archive *archive = (struct archive *)sink;
     struct hf_archive_proof proof = {.segments = 0};
 
-    return archive->unread ? verify(archive, NULL, &proof, error) : HF_ERR_OK;
+    if (!has_unread(archive))
+        return HF_ERR_OK;
+    return verify(archive, MAX(archive->first, archive->unread - 1), NULL,
+                  &proof, error);
 }
 
 enum hf_err hf_archive_verify(const struct hf_sink_options *options,
                               const char *head, struct hf_archive_proof *proof,
                               struct hf_error *error)
 {
+    struct archive *archive;
     struct hf_sink *sink;
     enum hf_err err = hf_sink_archive_open(options, &sink, error);
 
     memset(proof, 0, sizeof(*proof));
     if (!sink)
         return err;
-    err = verify((struct archive *)sink, head, proof, error);
+    archive = (struct archive *)sink;
+    err = verify(archive, archive->first, head, proof, error);
     archive_close(sink);
     return err;
 }

@@ -20,6 +20,8 @@ enum hf_err hf_sink_archive_open(const struct hf_sink_options *options,
 
 /* What a verification has found to be intact. */
 struct hf_archive_proof {
+    uint64_t first;  /* the number of the oldest segment that has not expired */
+    int64_t from_ms; /* the time of its earliest row, if it is intact */
     uint64_t segments; /* the intact segments, counted from the first */
     uint64_t rows;
     char head[HF_SEGMENT_HASH_SIZE]; /* the hash of the last intact segment */
@@ -34,7 +36,7 @@ enum hf_err hf_archive_verify(const struct hf_sink_options *options,
                               const char *head, struct hf_archive_proof *proof,
                               struct hf_error *error);
 /*
- * Verify every byte of an archive that has just been opened. Unlike
+ * Verify the last two segments of an archive that has just been opened. Unlike
  * hf_archive_verify, this accepts an empty archive.
  */
 enum hf_err hf_archive_check(struct hf_sink *archive, struct hf_error *error);

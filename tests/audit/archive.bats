@@ -82,18 +82,18 @@ open('$file', 'wb').write(b)"
     gives 1 "\"segments\":1,*$file: its header" verify story --json
 }
 
-@test "only verify exits with 1 for a changed archive, and nothing is added to one" {
+@test "only verify exits with 1 for a changed archive, and nothing is added to a changed end" {
     story "${three[@]}"
     lockaudit archive a
-    chmod u+w a/*1.*
-    echo >>a/*1.*
+    chmod u+w a/*2.*
+    echo >>a/*2.*
     story "${three[@]}" '' '04:00 granted 4 at_epoch=3'
-    gives 69 'nothing was added*1.jsonl.zst' archive a
+    gives 69 'nothing was added*2.jsonl.zst' archive a
     [ ! -e a/0000000004.jsonl.zst ]
-    gives 1 1.jsonl.zst verify a
-    gives 69 1.jsonl.zst check --sink archive:a
-    gives 69 1.jsonl.zst who t/n/k --sink archive:a
-    gives 69 1.jsonl.zst import a --sink copy.db
+    gives 1 2.jsonl.zst verify a
+    gives 69 2.jsonl.zst check --sink archive:a
+    gives 69 2.jsonl.zst who t/n/k --sink archive:a
+    gives 69 2.jsonl.zst import a --sink copy.db
 }
 
 @test "a sink that gets older rows after newer ones has each run once" {
@@ -151,4 +151,33 @@ print(*sqlite3.connect("copy.db").execute("SELECT ended_by FROM runs ORDER BY to
     for writer in "${writers[@]}"; do wait "$writer"; done
     gives 0 'intact: segments 3, rows 9000' verify a
     is_same archive:a
+}
+
+@test "the oldest files may expire" {
+    local rows=('01:00 watching' '01:10 granted 1' '' '01:20 released 1' '01:30 granted 2' ''
+        '01:40 released 2 since_ms=01:30' '02:00 granted 3' '02:10 released 3')
+    story "${rows[@]:0:2}"
+    lockaudit import story --sink old.db
+    story "${rows[@]}"
+    mv story a
+    rm a/*[12].jsonl.zst
+    gives 0 'begins at *01:40* with segment 3*intact: segments 1, rows 3' verify a
+    gives 0 'imported: rows 3' import a --sink new.db
+    gives 0 'the sink has a gap' import a --sink old.db
+    lockaudit export --sink old.db | grep missed
+    lockaudit check --sink archive:a
+    story "${rows[@]}" '03:00 granted 4' '' '03:10 granted 5 key=t/n/b lineage=b'
+    gives 0 'archived: rows 2' archive a
+    gives 0 '"first":3,*"segments":3,' verify a --json
+    rm a/*4.jsonl.zst
+    gives 1 '4.jsonl.zst: it is missing' verify a
+}
+
+@test "adding to an archive reads only its last files" {
+    story < <(seq -f '01:00 queued %g' 50 | sed '$!G')
+    lockaudit import story --sink sink.db
+    rm story/*50.jsonl.zst
+    strace -f -o trace -e openat lockaudit archive story --sink sink.db
+    [ "$(grep -o '[1-9][0-9]*.jsonl.zst"' trace | sort -nu | cut -d. -f1 | xargs)" = '48 49' ]
+    gives 0 'intact: segments 50' verify story
 }
