@@ -136,8 +136,13 @@ static enum hf_err has_text(struct checker *checker,
 static void record_result(struct checker *checker, enum hf_s3_check_case which,
                           bool has_passed)
 {
-    checker->check->results[which] =
-        has_passed ? HF_S3_CHECK_PASSED : HF_S3_CHECK_FAILED;
+    /* Deleting an object deletes its mark, so no store can keep a stale writer
+     * from creating it again. Failing the case MISSING takes no promise away.
+     */
+    enum hf_s3_check_result failure =
+        which == HF_S3_CHECK_MISSING ? HF_S3_CHECK_WARNED : HF_S3_CHECK_FAILED;
+
+    checker->check->results[which] = has_passed ? HF_S3_CHECK_PASSED : failure;
 }
 
 /*

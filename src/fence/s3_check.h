@@ -20,7 +20,8 @@ enum hf_s3_check_case {
 enum hf_s3_check_result {
     HF_S3_CHECK_NOT_TRIED,
     HF_S3_CHECK_PASSED,
-    HF_S3_CHECK_FAILED
+    HF_S3_CHECK_FAILED,
+    HF_S3_CHECK_WARNED /* failed, but that matters only for deleted objects */
 };
 
 struct hf_s3_check {

@@ -618,13 +618,20 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
     done <<'END'
 ignore-match:ignores If-Match
 ignore-none-match:ignores If-None-Match
-missing-is-match:if the object does not exist
 judge-early:before it has received the data
 two-steps:in two steps
 drop-meta:does not preserve the mark
 not-implemented:does not accept conditional writes
 no-etag:no ETag
 END
+}
+
+@test "a store that ignores If-Match only for a missing object can be fenced, with a warning" {
+    stub missing-is-match
+    expect 0 lockfence s3 check s3://fence/
+    contains 'can bring back a deleted object'
+    expect 0 lockfence s3 check s3://fence/ --json
+    contains '"missing":false,"overtaken":true,"race":true'
 }
 
 @test "a store that honours conditions can be fenced, and the check leaves no objects behind" {

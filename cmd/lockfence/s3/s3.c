@@ -121,6 +121,7 @@ static const char *const result_words[] = {
     [HF_S3_CHECK_NOT_TRIED] = "not tried",
     [HF_S3_CHECK_PASSED] = "yes",
     [HF_S3_CHECK_FAILED] = "NO",
+    [HF_S3_CHECK_WARNED] = "no",
 };
 
 static void print_check(const struct hf_s3_check *check, bool is_fence,
@@ -131,6 +132,12 @@ static void print_check(const struct hf_s3_check *check, bool is_fence,
                       hf_s3_check_texts[i].wanted);
     if (!is_fence)
         return;
+    if (check->results[HF_S3_CHECK_MISSING] == HF_S3_CHECK_WARNED)
+        hf_buf_printf(
+            out,
+            "warning    %s, so a stale writer can bring back a deleted object: "
+            "neither delete fenced objects nor let them expire\n",
+            hf_s3_check_texts[HF_S3_CHECK_MISSING].meaning);
     if (check->etag_is_of_bytes_alone)
         hf_buf_add_str(out, "note       objects with the same bytes have the "
                             "same ETag, whoever wrote them: see --stamp and "
