@@ -153,6 +153,7 @@ static void print_class(const struct hf_class *class,
             hf_class_field_print(field, plain, &usual)) {
             to->failed = HF_ERR_NOMEM;
         } else if (strcmp(value.data, usual.data) != 0 ||
+                   hf_class_field_is_stated(field, class) ||
                    (field->kind == HF_CLASS_FIELD_TEXT &&
                     ((const char *)class)[field->offset])) {
             if (!*previous)

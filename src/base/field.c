@@ -177,12 +177,15 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
 
     for (const struct hf_field *field = fields; field->name; field++) {
         const uint8_t *at = (const uint8_t *)record + field->offset;
+        bool is_present = field->need == HF_FIELD_ALWAYS ||
+                          (field->need == HF_FIELD_TRACKED &&
+                           ((const uint8_t *)record)[field->presence_offset]);
         enum hf_err err;
 
         hf_assert(hf_field_is_sound(field));
         /* Skip an optional member that is zero. For a text only the first byte
          * counts, since anything may follow its NUL. */
-        if (field->need == HF_FIELD_OPTIONAL &&
+        if (!is_present &&
             hf_is_zero(at, field->kind == HF_FIELD_TEXT ? 1 : field->size))
             continue;
         hf_buf_add(to, before, 2);

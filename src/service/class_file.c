@@ -566,6 +566,8 @@ enum hf_err hf_class_parse(const char *name, const char *file,
     if (err)
         return err;
     err = read_all(&reader);
+    reader.class.states_enforcement = reader.set_by[index_of("enforcement")];
+    reader.class.states_quorum_loss = reader.set_by[index_of("quorum_loss")];
     if (!err && reader.class.fenced && reader.class.fails_open)
         err = hf_yaml_error(
             &reader.yaml, hf_yaml_find(reader.yaml.root, "quorum_loss")->mark,
@@ -575,6 +577,15 @@ enum hf_err hf_class_parse(const char *name, const char *file,
     if (!err)
         *class = reader.class;
     return err;
+}
+
+bool hf_class_field_is_stated(const struct hf_class_field *field,
+                              const struct hf_class *class)
+{
+    if (field->offset == offsetof(struct hf_class, fenced))
+        return class->states_enforcement;
+    return field->offset == offsetof(struct hf_class, fails_open) &&
+           class->states_quorum_loss;
 }
 
 enum hf_err hf_class_field_print(const struct hf_class_field *field,

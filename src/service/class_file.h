@@ -67,4 +67,9 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
                                  const struct hf_class *class,
                                  struct hf_buf *to);
 
+/* Return whether the field is enforcement or quorum_loss, and the file of the
+ * class states it. A class does not record that for other fields. */
+bool hf_class_field_is_stated(const struct hf_class_field *field,
+                              const struct hf_class *class);
+
 #endif

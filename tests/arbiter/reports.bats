@@ -35,7 +35,7 @@ locks() { curl -fsS --unix-socket "$socket" "http://a/v1/locks/$1/[1-12]" -d "{\
         lockctl class lint
     }
     local c='purpose: correctness'
-    exits 0 ok lints "$c, enforcement: fenced"
+    exits 0 ok lints "$c, enforcement: fenced, quorum_loss: closed"
     exits 78 'a.yaml:1:11: purpose: a lock alone' lints "$c"
     exits 78 'a.yaml:1:11:' lockctl report risk
     exits 78 'remove it' lints 'waiver: {owner: a}'
@@ -45,6 +45,26 @@ locks() { curl -fsS --unix-socket "$socket" "http://a/v1/locks/$1/[1-12]" -d "{\
     exits 78 '1 to 48 bytes' lints "$c, waiver: {owner: ' '}"
     exits 78 '1 to 48 bytes' lints "$c, waiver: {owner: $(printf %049d 0)}"
     exits 78 'no directory' lockctl report risk --classes="$D/none"
+}
+
+@test "a class that does not state its safety fails lint and is reported, but its jobs run" {
+    echo 'enforcement: advisory' >"$D/classes/a.yaml"
+    echo 'keep_output: true' >"$D/classes/batch.yaml"
+    echo 'quorum_loss: closed' >"$D/classes/c.yaml"
+    cat "$D"/classes/[ac].yaml >"$D/classes/good.yaml"
+    exits 78 'a.yaml:1:1: state quorum_loss;' lockctl class lint a
+    exits 78 'state enforcement and quorum_loss;' lockctl class lint batch
+    exits 78 'state enforcement;' lockctl class lint c
+    lockctl class lint good default
+    for step in : serve; do
+        $step
+        exits 0 'The class a does not state quorum_loss.' lockctl report risk
+        reports 'sorted(undeclared) == ["a", "batch", "c"]' report risk
+        lockrun --class=a -- true
+    done
+    cp "$D"/classes/{good,a}.yaml
+    exits 0 '(not stated)' lockctl policy apply
+    reports 'sorted(undeclared) == ["batch", "c"]' report risk
 }
 
 @test "risk lists overdue waivers first, and their jobs still run" {

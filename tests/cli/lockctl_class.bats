@@ -43,8 +43,11 @@ teardown() { lockctl_teardown; }
     [ "${#lines[@]}" = 3 ]
 }
 
+# declared LINE: print a class file with this line, and the fields that lint asks for.
+declared() { printf '%s\n' 'enforcement: advisory' 'quorum_loss: closed' "$1"; }
+
 @test "lint accepts a correct file, and show prints what the class costs" {
-    echo 'ttl: {min: 6s, default: 30s, max: 1h}' >"$D/classes/a.yaml"
+    declared 'ttl: {min: 6s, default: 30s, max: 1h}' >"$D/classes/a.yaml"
     run lockctl class lint
     [ "$status" = 0 ]
     [ "$output" = "$D/classes/a.yaml: ok" ]
@@ -62,7 +65,7 @@ long TTL     fewer renewals, and jobs survive longer pauses; but a holder
 
 @test "lint accepts classes, files and directories" {
     mkdir "$D/review"
-    echo 'mode: exclusive' >"$D/review/a.yaml"
+    declared 'mode: exclusive' >"$D/review/a.yaml"
     echo 'mode: no' >"$D/review/b.yaml"
     run lockctl class lint --classes "$D/review" a
     [ "$status" = 0 ]
@@ -125,7 +128,7 @@ long TTL     fewer renewals, and jobs survive longer pauses; but a holder
 
 # bats test_tags=embedded:files
 @test "show --json has the same fields" {
-    echo 'ttl: {default: 30s}' >"$D/classes/a.yaml"
+    declared 'ttl: {default: 30s}' >"$D/classes/a.yaml"
     echo 'x: y' >"$D/classes/b.yaml"
     run lockctl class show a --json
     [[ $output == '{"folder":"'*'","class":"a","built_in":false,"fields":{"ttl.min":"5s","ttl.default":"30s",'*'"cost":{"commits_per_job":2,'*'"dead_free_ms":30000,"dead_free_most_ms":600000}}' ]]

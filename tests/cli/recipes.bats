@@ -44,6 +44,7 @@ two_persons() {
 name_persons() {
     recipe docs/operations.md 'persons:' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/' |
         mails 0 '*batch*'
+    lockctl class lint --classes=classes
 }
 
 @test "every recipe of the manuals and of the guide is taken from the text by some test" {

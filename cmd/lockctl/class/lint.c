@@ -48,10 +48,18 @@ static void lint_class(struct lint *lint, const char *folder, const char *name,
     struct hf_class_reading review;
     struct hf_error error;
 
-    if (hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error))
-        report_file(lint, where, &error);
-    else
-        report_file(lint, where, &review.distrust);
+    if (!hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error)) {
+        const char *unstated = hf_class_unstated(&review.class);
+
+        error = review.distrust;
+        if (!error.code && !review.is_built_in && unstated)
+            (void)hf_error_set(
+                &error, HF_ERR_CONFIG,
+                "%s/%s.yaml:1:1: state %s; the defaults are \"enforcement: "
+                "advisory\" and \"quorum_loss: closed\" (holdfast-class(5))",
+                folder, name, unstated);
+    }
+    report_file(lint, where, &error);
 }
 
 /* Checks a class file, given its path: "DIR/NAME.yaml" or "NAME.yaml". */

@@ -3,3 +3,4 @@ slots: 3
 tier: entity
 quorum_loss: open
 quota: {holds: 200, waiters: 50, rate: 20}
+enforcement: advisory

@@ -8,3 +8,4 @@ operators: [unix:daemon, group:bin]
 max_run: 8h
 purpose: correctness
 enforcement: fenced
+quorum_loss: closed
