@@ -2,6 +2,16 @@
 # Prometheus alerts for arbiters that are scraped as job "holdfast". See
 # holdfast-reports(7). To change a rule, use a copy of this file.
 groups:
+# Availability is measured in time, because an arbiter that is down counts no requests.
+- name: holdfast-availability
+  rules:
+  - record: holdfast:can_grant
+    expr: max(holdfast_ready{job="holdfast"}) or vector(0)
+  - record: holdfast:availability:30d
+    expr: avg_over_time(holdfast:can_grant[30d])
+  # The target is 99.95 %. This is 1 without any outage, and negative if the target is missed.
+  - record: holdfast:error_budget_left:30d
+    expr: 1 - (1 - holdfast:availability:30d) / (1 - 0.9995)
 - name: holdfast-service
   rules:
   - alert: HoldfastUnavailable

@@ -4,6 +4,15 @@
 # the listed alerts must be firing.
 rule_files: [../../arbiter/alerts.yaml]
 tests:
+- name: availability counts the minutes in which no arbiter is ready, or none answers
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast",instance="a"}', values: 1x9 0x9 stale 1x78}
+  - {series: 'holdfast_ready{job="holdfast",instance="b"}', values: 1x18 0 stale 1x78}
+  promql_expr_test:
+  - {eval_time: 18m, expr: 'sum(holdfast:error_budget_left:30d)', exp_samples: [{labels: '{}', value: 1}]}
+  - {eval_time: 99m, expr: 'round(100 * holdfast:availability:30d)', exp_samples: [{labels: '{}', value: 98}]}
+  - {eval_time: 99m, expr: 'round(holdfast:error_budget_left:30d)', exp_samples: [{labels: '{}', value: -39}]}
 - name: a restart is no alert, but an outage is
   interval: 1m
   input_series:
