@@ -5,4 +5,4 @@ resources:
     name: default
     tls_certificate:
       certificate_chain: {filename: /etc/envoy/holdfast/envoy.pem}
-      private_key: {filename: /etc/envoy/holdfast/key.pem}
+      private_key: {filename: /etc/envoy/holdfast/envoy.pem}

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# Envoy in front of two arbiters that share an etcd cluster: envoy -c envoy.yaml
+# Envoy in front of the arbiters s1, s2 and s3. "Envoy" in scaling.md says how to set it up.
 #
-# Change the addresses, the name arbiter.example.org and the files in /etc/envoy/holdfast.
-# Add the name in Envoy's certificate to the setting "proxies" of the policy; see arbiter(8).
+# Put your servers into both lists at the end: the endpoints, and the names in their certificates.
+# For a server that is named by its address, write IP_ADDRESS instead of DNS in the second list.
+# Set both num_retries to one less than the number of servers.
 #
 # envoy-certificate.yaml and envoy-ca.yaml give the paths of the certificates. Envoy reloads these
 # when a file is renamed into their directory. To get them from SPIRE, apply envoy-spire.patch.
@@ -17,7 +18,7 @@ static_resources:
             name: envoy.transport_sockets.tls
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext
-              require_client_certificate: true
+              require_client_certificate: false # a host that enrolls has none; see the routes
               common_tls_context:
                 tls_certificate_sds_secret_configs: &certificate
                   - name: default
@@ -37,6 +38,10 @@ static_resources:
                 forward_client_cert_details: SANITIZE_SET
                 set_current_client_cert_details: {cert: true}
                 http_filters:
+                  - name: rate_limit
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
+                      stat_prefix: unlimited
                   - name: envoy.filters.http.router
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
@@ -45,6 +50,25 @@ static_resources:
                     - name: holdfast
                       domains: ["*"]
                       routes:
+                        # A client without a certificate may only enroll. Keep this route first.
+                        - match:
+                            prefix: /
+                            headers:
+                              - {name: x-forwarded-client-cert, present_match: false}
+                              - {name: ":path", string_match: {exact: /v1/enrollments}, invert_match: true}
+                          direct_response:
+                            status: 401
+                            body: {inline_string: "a client certificate is needed; see lockctl host enroll\n"}
+                        # Anybody can send this request, so limit its rate.
+                        - match: {path: /v1/enrollments}
+                          route: {cluster: arbiters}
+                          typed_per_filter_config:
+                            rate_limit:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
+                              stat_prefix: enrollments
+                              token_bucket: {max_tokens: 100, tokens_per_fill: 20, fill_interval: 1s}
+                              filter_enabled: {default_value: {numerator: 100}}
+                              filter_enforced: {default_value: {numerator: 100}}
                         # A renewal can go to any arbiter, and may be repeated. So ask a
                         # second arbiter after one second.
                         - match:
@@ -58,6 +82,7 @@ static_resources:
                             hedge_policy: {hedge_on_per_try_timeout: true}
                             retry_policy:
                               retry_on: 5xx
+                              num_retries: 2
                               per_try_timeout: 1s
                               # A retry tries the next entries of Maglev's hash table, and
                               # hundreds in a row can name the arbiter that has failed.
@@ -76,21 +101,27 @@ static_resources:
                               - header:
                                   header_name: ":path"
                                   regex_rewrite: {pattern: {regex: "[?].*"}, substitution: ""}
-                            # Retry only requests that have not reached any arbiter.
+                            # Retry only requests that have not reached any arbiter, or that one has
+                            # refused without effect, such as during a move of the shard map.
                             retry_policy:
-                              retry_on: connect-failure
+                              retry_on: connect-failure,retriable-headers
+                              retriable_headers: [{name: holdfast-retry, string_match: {exact: safe}}]
+                              num_retries: 2
                               host_selection_retry_max_attempts: 2000
                               retry_host_predicate: *another_arbiter
   clusters:
     - name: arbiters
       connect_timeout: 2s
+      type: STRICT_DNS
+      dns_lookup_family: V4_PREFERRED
       lb_policy: MAGLEV
       load_assignment:
         cluster_name: arbiters
         endpoints:
           - lb_endpoints:
-              - endpoint: {address: {socket_address: {address: 192.0.2.1, port_value: 7420}}}
-              - endpoint: {address: {socket_address: {address: 192.0.2.2, port_value: 7420}}}
+              - endpoint: {address: {socket_address: {address: s1, port_value: 7420}}}
+              - endpoint: {address: {socket_address: {address: s2, port_value: 7420}}}
+              - endpoint: {address: {socket_address: {address: s3, port_value: 7420}}}
       health_checks:
         # Do not check /readyz: an arbiter that grants no new locks may still renew leases.
         - http_health_check: {path: /renewz}
@@ -120,4 +151,6 @@ static_resources:
               validation_context_sds_secret_config: *ca
               default_validation_context:
                 match_typed_subject_alt_names:
-                  - {san_type: DNS, matcher: {exact: arbiter.example.org}}
+                  - {san_type: DNS, matcher: {exact: s1}}
+                  - {san_type: DNS, matcher: {exact: s2}}
+                  - {san_type: DNS, matcher: {exact: s3}}

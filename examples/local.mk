@@ -16,6 +16,7 @@ nobase_dist_doc_DATA = \
 	examples/envoy-ca.yaml \
 	examples/envoy-certificate.yaml \
 	examples/envoy-spire.patch \
+	examples/holdfast-envoy.service \
 	examples/envoy.yaml \
 	examples/fenced.crontab \
 	examples/holdfast-arbiter.service \

@@ -201,9 +201,13 @@ static struct account *account_of(struct admission *admission,
      * All clients without credentials share one account, however many addresses
      * they come from. A client with a revoked certificate gets an account for
      * its address, so that a stolen certificate cannot use up the limits of the
-     * host that has enrolled again under the same name.
+     * host that has enrolled again under the same name. Those who enroll
+     * through a proxy must not use up the proxy's account, which its health
+     * checks need.
      */
-    if (identity_is_unenrolled(exchange))
+    if (identity_is_unenrolled(exchange) ||
+        (status == 401 &&
+         hf_wire_kind(exchange->request) == HF_REQUEST_HOST_ENROLL))
         snprintf(name, HF_IDENTITY_SIZE, ARBITER_UNENROLLED);
     else if (status == 403 ||
              (status && !identity_of_peer(exchange->peer, name)))

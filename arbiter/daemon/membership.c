@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "arbiter/config/paths.h"
 #include "arbiter/log/log.h"
 #include "base/words.h"
 #include "store/batch/batch.h"
@@ -48,6 +49,30 @@ static enum hf_err set_endpoints(struct daemon *daemon, struct hf_error *error)
     return err;
 }
 
+/* Begin to watch the `addresses` that hosts use. If those belong to a proxy,
+ * which hides a dead arbiter, watch the servers `names` too. */
+static enum hf_err watch_servers(const struct arbiter_options *options,
+                                 const char *names, const char *addresses,
+                                 struct peers **peers, struct hf_error *error)
+{
+    struct hf_buf all = HF_BUF_INIT(ARBITER_LIST_MAX);
+    struct arbiter_address own;
+    enum hf_err err;
+
+    if (!servers_are_fixed(options) ||
+        hf_word_index(options->arbiters, ",", options->address) >= 0)
+        return peers_new(addresses, options->address, peers, error);
+    if (arbiter_public_address(options, &own, error))
+        return error->code;
+    servers_print(names, "", own.port, &all);
+    if (hf_buf_printf(&all, ",%s", options->arbiters))
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    else
+        err = peers_new(all.data, options->address, peers, error);
+    hf_buf_clear(&all);
+    return err;
+}
+
 static void use_servers(struct daemon *daemon, const char *names)
 {
     const struct arbiter_options *options = daemon->options;
@@ -58,7 +83,7 @@ static void use_servers(struct daemon *daemon, const char *names)
     snprintf(daemon->servers, sizeof(daemon->servers), "%s", names);
     if (set_endpoints(daemon, &error) ||
         servers_addresses(options, names, &addresses, &error) ||
-        peers_new(addresses.data, options->address, &peers, &error)) {
+        watch_servers(options, names, addresses.data, &peers, &error)) {
         arbiter_log(ARBITER_ERROR, "cannot use the servers %s: %s", names,
                     error.text);
         peers_free(peers);

@@ -51,9 +51,21 @@ static enum hf_err sign(struct arbiter_platform *platform,
     return hf_tls_ca_certify(folder, out, error);
 }
 
+static enum hf_err read_forwarded_host(struct arbiter_platform *platform,
+                                       const char *header, struct hf_host *host,
+                                       struct hf_error *error)
+{
+    char folder[PATH_MAX];
+
+    if (arbiter_tls_folder(options_of(platform), folder, error))
+        return error->code;
+    return hf_tls_ca_read_forwarded(folder, header, host, error);
+}
+
 const struct arbiter_ca_ops daemon_ca_ops = {
     .hash = hf_tls_sha256,
     .is_public_key = hf_tls_is_public_key,
     .print_join_token = print_join_token,
     .sign = sign,
+    .read_forwarded_host = read_forwarded_host,
 };

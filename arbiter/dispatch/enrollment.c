@@ -18,7 +18,7 @@
 
 /* The lifetime of a host's certificate. Hosts renew daily, so a host can be
  * switched off for almost this long without losing its enrollment. */
-#define CERTIFICATE_LASTS_MS (INT64_C(90) * 86400000)
+#define CERTIFICATE_LASTS_MS (HF_HOST_DAYS_RENEWED * INT64_C(86400000))
 /*
  * The first certificate of a name is backdated by this much, for arbiters whose
  * clocks are behind. Backdating cannot make a certificate escape a revocation,
@@ -212,21 +212,36 @@ static enum hf_err prepare_enrollment(const struct dispatcher *dispatcher,
 }
 
 /*
- * Return whether this arbiter can renew the client's certificate. The
- * certificate must name a host, and must be from the built-in CA. We know that
- * it is from that CA if the arbiter uses the built-in CA, and so trusts no
- * other, and if the client is connected directly. Behind a proxy, we cannot
- * tell which CA has signed the certificate.
+ * Set the name and the dates in `host` to those of the client's certificate.
+ * The error NOT_HELD means that this arbiter does not renew that certificate,
+ * because it does not name a host, or is not from the built-in CA.
+ *
+ * An arbiter that uses the built-in CA trusts no other, so the handshake of a
+ * direct client proves the issuer. A proxy may trust other CAs too, so the
+ * signature of a forwarded certificate is verified here.
  */
-static bool is_renewable(const struct dispatcher *dispatcher,
-                         const struct pending_request *pending)
+static enum hf_err read_certificate(const struct dispatcher *dispatcher,
+                                    const struct hf_exchange *exchange,
+                                    struct hf_host *host,
+                                    struct hf_error *error)
 {
-    const struct hf_peer *peer = pending->exchange->peer;
-    char identity[HF_IDENTITY_SIZE];
+    struct arbiter_platform *platform = dispatcher->context->platform;
+    const char *forwarded = identity_forwarded(exchange);
+    const struct hf_peer *peer = exchange->peer;
 
-    return dispatcher->context->platform->ca && peer->name && !peer->spiffe &&
-           hf_is_host_name(peer->name) && identity_of_peer(peer, identity) &&
-           strcmp(identity, pending->caller.identity) == 0;
+    /* This also replaces the public key that the request names. Otherwise a
+     * proxy could get a host's name certified for a key of its own. */
+    if (platform->ca && forwarded)
+        return platform->ca->read_forwarded_host(platform, forwarded, host,
+                                                 error);
+    if (!platform->ca || !peer->name || peer->spiffe ||
+        !hf_is_host_name(peer->name))
+        return hf_error_set(error, HF_ERR_NOT_HELD,
+                            "the certificate is not from the built-in CA");
+    snprintf(host->name, sizeof(host->name), "%s", peer->name);
+    host->issued_ms = (int64_t)peer->issued * 1000;
+    host->expires_ms = (int64_t)peer->expires * 1000;
+    return HF_ERR_OK;
 }
 
 /*
@@ -236,22 +251,19 @@ static bool is_renewable(const struct dispatcher *dispatcher,
  * one, even a revocation that has not reached this arbiter yet.
  */
 static enum hf_err prepare_renewal(const struct dispatcher *dispatcher,
-                                   const struct hf_peer *peer,
                                    struct hf_enrollment_in *in,
                                    struct hf_error *error)
 {
-    int64_t expires_ms = (int64_t)peer->expires * 1000;
+    int64_t expires_ms = in->host.expires_ms;
 
     /* The certificate may have expired since the connection was opened. */
     if (expires_ms <= whole_second_ms(dispatcher))
         return hf_error_set(error, HF_ERR_DENIED,
                             "the certificate has expired; enroll the host "
                             "again");
-    snprintf(in->host.name, sizeof(in->host.name), "%s", peer->name);
-    in->host.issued_ms = (int64_t)peer->issued * 1000;
     in->host.expires_ms =
         MAX(expires_ms, whole_second_ms(dispatcher) + CERTIFICATE_LASTS_MS);
-    in->revoked_ms = revoked_ms(dispatcher, peer->name);
+    in->revoked_ms = revoked_ms(dispatcher, in->host.name);
     in->is_key_valid =
         dispatcher->context->platform->ca->is_public_key(in->host.public_key);
     return HF_ERR_OK;
@@ -291,7 +303,7 @@ static enum hf_err prepare_input(const struct dispatcher *dispatcher,
     if (request->kind == HF_REQUEST_HOST_ENROLL)
         return prepare_enrollment(dispatcher, in, error);
     if (request->kind == HF_REQUEST_HOST_RENEW)
-        return prepare_renewal(dispatcher, pending->exchange->peer, in, error);
+        return prepare_renewal(dispatcher, in, error);
     if (request->kind == HF_REQUEST_HOST_RECORD)
         return prepare_record(dispatcher, in, error);
     return HF_ERR_OK;
@@ -301,13 +313,17 @@ void enrollment_begin(struct dispatcher *dispatcher,
                       struct pending_request *pending)
 {
     struct shard *shards = dispatcher->shards->at;
+    struct hf_request *request = pending->box.request;
+    enum hf_err err = HF_ERR_OK;
     struct hf_error error;
 
-    if (pending->box.request->kind == HF_REQUEST_HOST_RENEW &&
-        !is_renewable(dispatcher, pending)) {
+    if (request->kind == HF_REQUEST_HOST_RENEW)
+        err = read_certificate(dispatcher, pending->exchange,
+                               &request->in.enrollment.host, &error);
+    if (err == HF_ERR_NOT_HELD) {
         pending_reply(dispatcher, pending, 0);
         pending_free(dispatcher, pending);
-    } else if (prepare_input(dispatcher, pending, &error)) {
+    } else if (err || prepare_input(dispatcher, pending, &error)) {
         pending_refuse(dispatcher, pending, 0, &error);
         pending_free(dispatcher, pending);
     } else {

@@ -139,9 +139,10 @@ static int authenticate_forwarded(const struct arbiter_context *context,
 {
     struct arbiter_platform *platform = context->platform;
     time_t issued = 0;
-    enum hf_err err =
-        header ? platform->ops->read_forwarded(platform, header, to, &issued)
-               : HF_ERR_DENIED;
+    time_t expires = 0;
+    enum hf_err err = header ? platform->ops->read_forwarded(
+                                   platform, header, to, &issued, &expires)
+                             : HF_ERR_DENIED;
 
     if (!err)
         return check_revoked(policy, to, issued, error);
@@ -194,6 +195,30 @@ int identity_authenticate(const struct arbiter_context *context,
         return 0;
     (void)hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
     return 401;
+}
+
+const char *identity_forwarded(const struct hf_exchange *exchange)
+{
+    return hf_http_header(exchange->request, FORWARDED);
+}
+
+time_t identity_expiry(const struct arbiter_context *context,
+                       const struct policy *policy,
+                       const struct hf_exchange *exchange)
+{
+    struct arbiter_platform *platform = context->platform;
+    const char *header = identity_forwarded(exchange);
+    time_t issued = exchange->peer->issued;
+    time_t expires = exchange->peer->expires;
+    char identity[HF_IDENTITY_SIZE];
+    struct hf_error error;
+
+    if (header &&
+        (identity_authenticate(context, policy, exchange, identity, &error) ||
+         platform->ops->read_forwarded(platform, header, identity, &issued,
+                                       &expires)))
+        return 0;
+    return hf_is_short_lived(issued, expires) ? 0 : expires;
 }
 
 int identity_of_login(const struct arbiter_context *context,

@@ -45,6 +45,14 @@ int identity_authenticate(const struct arbiter_context *context,
                           const struct policy *policy,
                           const struct hf_exchange *exchange,
                           char to[HF_IDENTITY_SIZE], struct hf_error *error);
+/* Return the header in which a proxy has forwarded its client's certificate, or
+ * NULL. Trust it only after identity_authenticate has succeeded. */
+const char *identity_forwarded(const struct hf_exchange *exchange);
+/* Return when the client's certificate expires, in Unix time, also behind a
+ * proxy. Returns 0 if the client has none, or a short-lived one. */
+time_t identity_expiry(const struct arbiter_context *context,
+                       const struct policy *policy,
+                       const struct hf_exchange *exchange);
 /* If the request carries a login token, replace `identity` and *names with
  * those of the user who logged in. *names is from malloc, or NULL. Refusals:
  * 401, 503. */

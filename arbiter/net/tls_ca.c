@@ -459,12 +459,13 @@ static enum hf_err load_authority(const char *path, struct pair *authority,
     return err;
 }
 
-enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
+enum hf_err hf_tls_ca_enroll(const char *path, const char *host, bool is_proxy,
                              struct hf_buf *to, struct hf_error *error)
 {
     const struct purpose purpose = {
         .common_name = host,
-        .extended = "clientAuth",
+        .extended = is_proxy ? "serverAuth,clientAuth" : "clientAuth",
+        .host = is_proxy ? host : NULL,
         .days = HOST_DAYS,
         .from = time(NULL),
     };
@@ -540,6 +541,27 @@ enum hf_err hf_tls_ca_read_host(const char *path, const char *pem,
     ERR_clear_error();
     BIO_free(bio);
     pair_clear(&pair);
+    pair_clear(&authority);
+    hf_buf_clear(&trusted);
+    return err;
+}
+
+enum hf_err hf_tls_ca_read_forwarded(const char *path, const char *header,
+                                     struct hf_host *host,
+                                     struct hf_error *error)
+{
+    struct hf_buf trusted = HF_BUF_INIT(PEM_MAX);
+    struct pair authority = {NULL, NULL};
+    X509 *certificate = NULL;
+    enum hf_err err = load_authority(path, &authority, &trusted, error);
+
+    if (!err && (hf_tls_parse_forwarded(header, &certificate) ||
+                 !is_signed_by_one_of(certificate, trusted.data) ||
+                 !describe_host(certificate, host)))
+        err = hf_error_set(error, HF_ERR_NOT_HELD,
+                           "the certificate is not from this CA");
+    ERR_clear_error();
+    X509_free(certificate);
     pair_clear(&authority);
     hf_buf_clear(&trusted);
     return err;

@@ -40,14 +40,21 @@ enum hf_err hf_tls_ca_prepare(const char *folder, const char *name,
  * the host's certificate, the certificates of the CAs, and the host's key.
  * hf_tls_ca_prepare must have been called, and `host` must satisfy
  * hf_is_host_name. The errors are those of hf_tls_ca_prepare.
+ * With `is_proxy`, the certificate is also valid for a server named `host`.
  */
 enum hf_err hf_tls_ca_enroll(const char *folder, const char *host,
-                             struct hf_buf *to, struct hf_error *error);
+                             bool is_proxy, struct hf_buf *to,
+                             struct hf_error *error);
 /* Read the name, public key and dates from credentials that hf_tls_ca_enroll
  * has made. Errors: CONFIG (also if the certificate has expired or is from
  * another CA), DENIED. */
 enum hf_err hf_tls_ca_read_host(const char *folder, const char *pem,
                                 struct hf_host *host, struct hf_error *error);
+/* Read the same from the value of an X-Forwarded-Client-Cert header. Errors:
+ * NOT_HELD (it has no valid host certificate of this CA), CONFIG, DENIED. */
+enum hf_err hf_tls_ca_read_forwarded(const char *folder, const char *header,
+                                     struct hf_host *host,
+                                     struct hf_error *error);
 /*
  * Issue a certificate for the name, public key and dates in out->host. Sets
  * out->certificates to that certificate followed by those of the CAs; the

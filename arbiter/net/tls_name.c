@@ -221,8 +221,7 @@ static int unquote(const char *at, char *to)
     return strcmp(at, "\"") == 0 ? size : 0;
 }
 
-enum hf_err hf_tls_names_forwarded(const char *header,
-                                   struct hf_tls_names *names)
+enum hf_err hf_tls_parse_forwarded(const char *header, X509 **certificate)
 {
     static const char field[] = "Cert=\"";
     const char *at = skip_field(skip_field(header, "By="), "Hash=");
@@ -236,14 +235,24 @@ enum hf_err hf_tls_names_forwarded(const char *header,
     memory =
         pem ? BIO_new_mem_buf(pem, unquote(at + strlen(field), pem)) : NULL;
     if (memory) {
-        X509 *certificate = PEM_read_bio_X509(memory, NULL, NULL, NULL);
-
-        err =
-            certificate ? hf_tls_names_read(certificate, names) : HF_ERR_USAGE;
-        X509_free(certificate);
+        *certificate = PEM_read_bio_X509(memory, NULL, NULL, NULL);
+        err = *certificate ? HF_ERR_OK : HF_ERR_USAGE;
     }
     BIO_free(memory);
     free(pem);
+    ERR_clear_error();
+    return err;
+}
+
+enum hf_err hf_tls_names_forwarded(const char *header,
+                                   struct hf_tls_names *names)
+{
+    X509 *certificate = NULL;
+    enum hf_err err = hf_tls_parse_forwarded(header, &certificate);
+
+    if (!err)
+        err = hf_tls_names_read(certificate, names);
+    X509_free(certificate);
     ERR_clear_error();
     return err;
 }

@@ -38,6 +38,10 @@ enum hf_err hf_tls_names_read(struct x509_st *certificate,
  */
 enum hf_err hf_tls_names_forwarded(const char *header,
                                    struct hf_tls_names *names);
+/* Decode the certificate in such a header, without checking it. The caller
+ * frees *certificate. Errors: USAGE, NOMEM. */
+enum hf_err hf_tls_parse_forwarded(const char *header,
+                                   struct x509_st **certificate);
 /* Free the strings, and set all members to zero. */
 void hf_tls_names_clear(struct hf_tls_names *names);
 

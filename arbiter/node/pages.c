@@ -80,7 +80,7 @@ static void print_checks(const struct arbiter_node *node, struct hf_buf *to)
 
 /* Append the body of a page to `to`, and return its HTTP status. */
 static int print_page(const struct arbiter_node *node,
-                      const struct hf_peer *peer, enum page page,
+                      const struct hf_exchange *exchange, enum page page,
                       const char *nonce, struct hf_buf *to)
 {
     struct hf_error why;
@@ -102,9 +102,7 @@ static int print_page(const struct arbiter_node *node,
         print_checks(node, to);
     else if (page == METRICS)
         (void)metrics_print(
-            node,
-            hf_is_short_lived(peer->issued, peer->expires) ? 0 : peer->expires,
-            to);
+            node, identity_expiry(&node->context, node->policy, exchange), to);
     else if (page == OPENAPI)
         (void)hf_wire_add_openapi(PACKAGE_VERSION, to);
     else
@@ -137,7 +135,7 @@ static void send_page(struct arbiter_node *node, struct hf_exchange *exchange,
     hf_hex(random, sizeof(random), nonce);
     (void)snprintf(policy, sizeof(policy), CONTENT_SECURITY_POLICY, nonce,
                    nonce);
-    status = print_page(node, exchange->peer, page, nonce, &body);
+    status = print_page(node, exchange, page, nonce, &body);
     if (body.failed) {
         status = 503;
         hf_buf_reset(&body);

@@ -82,6 +82,12 @@ struct arbiter_ca_ops {
      * is invalid), CONFIG, NOMEM. */
     enum hf_err (*sign)(struct arbiter_platform *platform,
                         struct hf_enrollment_out *out, struct hf_error *error);
+    /* Read the name, public key and dates of the certificate in the value of an
+     * X-Forwarded-Client-Cert header. Errors: NOT_HELD (this CA has not issued
+     * it to a host), CONFIG, DENIED. */
+    enum hf_err (*read_forwarded_host)(struct arbiter_platform *platform,
+                                       const char *header, struct hf_host *host,
+                                       struct hf_error *error);
 };
 
 struct arbiter_platform_ops {
@@ -114,14 +120,14 @@ struct arbiter_platform_ops {
                         const struct hf_exchange *exchange);
     /*
      * Parse the certificate in the value of an X-Forwarded-Client-Cert header.
-     * Sets `identity` to the name in the certificate, and *issued to the start
-     * of its validity. Errors: DENIED (the certificate is invalid or has no
-     * name), USAGE (the header is malformed), NOMEM.
+     * Sets `identity` to the name in the certificate, and *issued and *expires
+     * to the start and the end of its validity. Errors: DENIED (the certificate
+     * is invalid or has no name), USAGE (the header is malformed), NOMEM.
      */
     enum hf_err (*read_forwarded)(struct arbiter_platform *platform,
                                   const char *header,
                                   char identity[HF_IDENTITY_SIZE],
-                                  time_t *issued);
+                                  time_t *issued, time_t *expires);
     /*
      * Verify the OpenID Connect token in the value of an Authorization header.
      * Sets `identity`, and appends that identity and the user's groups to

@@ -125,7 +125,7 @@ static void count_and_log(struct replier *replier,
 }
 
 static void send_body(struct replier *replier, struct hf_exchange *exchange,
-                      int status, struct hf_buf *body)
+                      int status, bool is_unsettled, struct hf_buf *body)
 {
     struct arbiter_platform *platform = replier->context->platform;
     struct hf_time now = replier->context->now;
@@ -135,6 +135,7 @@ static void send_body(struct replier *replier, struct hf_exchange *exchange,
     struct hf_http_header headers[] = {
         {"Content-Type",
          is_problem ? "application/problem+json" : "application/json"},
+        {NULL, NULL},
         {NULL, NULL},
         {NULL, NULL}};
 
@@ -147,6 +148,10 @@ static void send_body(struct replier *replier, struct hf_exchange *exchange,
          * do not all retry at the same time. */
         after[0] = (char)('1' + now.ns / 1000 % 8);
         headers[1] = (struct hf_http_header){"Retry-After", after};
+        /* A client with only the address of a proxy cannot choose another
+         * arbiter, so tell the proxy when it is safe to do that. */
+        if (!is_unsettled)
+            headers[2] = (struct hf_http_header){"Holdfast-Retry", "safe"};
     }
     /* An answer without a body has no Content-Type. */
     platform->ops->answer(platform, exchange, status,
@@ -162,7 +167,7 @@ void reply_error(struct replier *replier, struct hf_exchange *exchange,
     if (hf_wire_add_problem(error, &status, &body))
         hf_buf_clear(&body);
     count_and_log(replier, exchange, status, NULL, error->text);
-    send_body(replier, exchange, status, &body);
+    send_body(replier, exchange, status, false, &body);
 }
 
 void reply_answer(struct replier *replier, struct hf_exchange *exchange,
@@ -185,5 +190,5 @@ void reply_answer(struct replier *replier, struct hf_exchange *exchange,
         return;
     }
     count_and_log(replier, exchange, status, request, NULL);
-    send_body(replier, exchange, status, &body);
+    send_body(replier, exchange, status, request->unsettled, &body);
 }

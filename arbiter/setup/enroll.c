@@ -20,6 +20,7 @@
 #include "arbiter/setup/connect.h"
 #include "base/file.h"
 #include "base/utc.h"
+#include "base/words.h"
 #include "client/call.h"
 
 enum { FILE_MAX = 65536, FILE_NAME_SIZE = 128, ATTEMPTS_MAX = 3 };
@@ -37,6 +38,14 @@ struct enrollment {
      */
     struct hf_error unregistered;
 };
+
+static bool is_proxy(const struct arbiter_options *options, const char *host)
+{
+    char identity[HF_IDENTITY_SIZE];
+
+    (void)snprintf(identity, sizeof(identity), "cert:%s", host);
+    return hf_word_index(options->access->proxies, ",", identity) >= 0;
+}
 
 /* ---- the files ----------------------------------------------------------- */
 
@@ -115,7 +124,8 @@ static enum hf_err ensure_credentials(const struct arbiter_options *options,
     if (!err)
         err = hf_tls_ca_prepare(folder, address.name, error);
     if (!err && !pem->size)
-        err = hf_tls_ca_enroll(folder, host, pem, error);
+        err =
+            hf_tls_ca_enroll(folder, host, is_proxy(options, host), pem, error);
     if (!err && (hf_tls_ca_read_host(folder, pem->data, record, error) ||
                  strcmp(record->name, host) != 0))
         err = hf_error_set(error, HF_ERR_CONFIG,
@@ -201,7 +211,8 @@ static enum hf_err write_and_record(struct enrollment *enrollment,
                                &enrollment->pem, &enrollment->record, error) ||
             (!enrollment->had_pem &&
              write_file(enrollment->pem_path, &enrollment->pem, 0600, error)) ||
-            (access(enrollment->yaml_path, F_OK) != 0 &&
+            (!is_proxy(enrollment->options, enrollment->host) &&
+             access(enrollment->yaml_path, F_OK) != 0 &&
              write_file(enrollment->yaml_path, &enrollment->yaml, 0644, error)))
             return error->code;
         if (!record_host(enrollment, error))
@@ -229,11 +240,14 @@ static void print_result(const struct enrollment *enrollment)
     const char *host = enrollment->host;
     const char *pem_path = enrollment->pem_path;
 
-    printf("%s: copy it to %s as /etc/holdfast/holdfast.yaml, unless that "
-           "names %s already\n"
-           "%s: copy it to %s as /etc/holdfast/%s; secret, and valid until "
-           "%.10s%s\n",
-           enrollment->yaml_path, host, pem_path, pem_path, host, pem_path,
+    if (is_proxy(enrollment->options, host))
+        printf("%s: give it to the proxy %s", pem_path, host);
+    else
+        printf("%s: copy it to %s as /etc/holdfast/holdfast.yaml, unless that "
+               "names %s already\n"
+               "%s: copy it to %s as /etc/holdfast/%s",
+               enrollment->yaml_path, host, pem_path, pem_path, host, pem_path);
+    printf("; secret, and valid until %.10s%s\n",
            hf_utc_print_ms(enrollment->record.expires_ms, 0).text,
            enrollment->had_pem ? "; it existed already" : "");
     (void)fflush(stdout);

@@ -25,6 +25,8 @@ enum {
     HF_JOIN_USES_MAX = 1000000,
     /* The built-in CA certifies no host for more days than this. */
     HF_HOST_DAYS_MAX = 5 * 365,
+    /* A join token or a renewal certifies a host for this many days. */
+    HF_HOST_DAYS_RENEWED = 90,
     HF_CERTIFICATE_PEM_SIZE = 4096
 };
 

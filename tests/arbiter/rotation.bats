@@ -97,8 +97,8 @@ authority() {
     authority 3>&- &
     pids+=($!)
     serve
-    envoy_run "$proxy" "$port" "$port" "s|/etc/envoy/holdfast|$D/envoy|; s/key.pem/envoy.pem/
-        s|DNS, matcher: {exact: arbiter.example.org|URI, matcher: {exact: '$ID/arbiter'|"
+    envoy_run "$proxy" "$port" "s|/etc/envoy/holdfast|$D/envoy|
+        s|DNS, matcher: {exact: localhost|URI, matcher: {exact: '$ID/arbiter'|"
     settings web1 "$port" arbiter
     settings web2 "$proxy" envoy
     declare -A job

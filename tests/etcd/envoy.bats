@@ -16,11 +16,7 @@ setup() {
     etcd_cluster one 1
     for n in 1 2; do
         ports[n]=$(free_port)
-        arbiter -v --store="etcd:$etcd_urls" --classes="$D/classes" --proxies=cert:other,cert:localhost \
-            --listen="unix:$D/$n,https:127.0.0.1:${ports[n]}" --tls-certificate="$tls/server.pem" \
-            --tls-key="$tls/key.pem" --tls-client-ca="$tls/ca.pem" 2>"$D/$n.log" 3>&- &
-        pids[n]=$!
-        within 30 grep -q 'ready on' "$D/$n.log"
+        serve $n --store="etcd:$etcd_urls"
     done
     HOLDFAST_STORE=unix:$D/1 first_epoch
 }
@@ -28,6 +24,16 @@ teardown() {
     touch "$D/end"
     arbiter_teardown
     etcd_end
+}
+
+# serve N OPTION: start arbiter N.
+serve() {
+    : >"$D/$1.log"
+    arbiter -v "$2" --classes="$D/classes" --proxies=cert:other,cert:localhost \
+        --listen="unix:$D/$1,https:127.0.0.1:${ports[$1]}" --tls-certificate="$tls/server.pem" \
+        --tls-key="$tls/key.pem" --tls-client-ca="$tls/ca.pem" 2>"$D/$1.log" 3>&- &
+    pids[$1]=$!
+    within 30 grep -q 'ready on' "$D/$1.log"
 }
 
 # as CERTIFICATE PATH [CURL-OPTION...]: send a request to $port and print its status. The
@@ -45,8 +51,8 @@ forwarded() { printf 'Cert="%s"' "$(sed 's/ /%20/g; s/$/%0A/' "$tls/$1.pem" | tr
 envoy_start() {
     for port in "${ports[@]}"; do within 30 is_ready; done
     port=$(free_port)
-    envoy_run "$port" "${ports[1]}" "${ports[2]}" "s|/etc/envoy/holdfast|$tls|
-        s/envoy.pem/server.pem/; s/arbiter.example.org/localhost/
+    envoy_run "$port" "${ports[*]}" "s|/etc/envoy/holdfast|$tls|
+        /private_key/s/envoy.pem/key.pem/; s/envoy.pem/server.pem/
         ${1-}"
     within 30 is_ready
     export HOLDFAST_CONFIG=$D/holdfast.yaml
@@ -106,7 +112,7 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
 @test "a request that Envoy sends to both arbiters is granted once, and stays granted" {
     local i
     local -a tokens
-    envoy_start 's/^\( *\)retry_on: connect-failure/\1retry_on: 5xx\n\1per_try_timeout: 0.02s/
+    envoy_start 's/^\( *\)retry_on: connect-failure.*/\1retry_on: 5xx\n\1per_try_timeout: 0.02s/
         s/^\( *\)timeout: 0s.*/&\n\1hedge_policy: {hedge_on_per_try_timeout: true}/'
     for i in {1..10}; do
         # Stop etcd, so that neither arbiter can answer before both have the request.
@@ -127,4 +133,17 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
         [ "$(as host /v1/locks/t/n/k$i)" = 200 ]
         [ "$(member token)" = "${tokens[i]}" ]
     done
+}
+
+@test "jobs run through Envoy while one arbiter has another shard map" {
+    envoy_start
+    kill "${pids[1]}"
+    wait "${pids[1]}"
+    printf '%s\n' "clusters: {main: 'etcd:$etcd_urls'}" 'tiers: {coord: [main]}' >"$D/map.yaml"
+    serve 1 --config="$D/map.yaml"
+    for i in {1..500}; do
+        lockrun --key=t/n/k$i -- true
+        if grep 'acquire.*status=503.*another shard map' "$D/1.log"; then return; fi
+    done
+    false
 }

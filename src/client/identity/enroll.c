@@ -539,6 +539,25 @@ enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *join_token,
 
 /* ---- renewing ------------------------------------------------------------ */
 
+/* Return whether the certificate is from the arbiters' own CA, and a renewal
+ * would extend it. Nobody but an arbiter can renew such a certificate. */
+static bool is_renewal_due(const char *pem)
+{
+    X509 *certificate = read_certificate(pem);
+    time_t renewed_until = time(NULL) + HF_HOST_DAYS_RENEWED * 86400;
+    char issuer[HF_HOST_NAME_SIZE] = "";
+    bool is_due;
+
+    if (!certificate)
+        return false;
+    (void)X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate),
+                                    NID_commonName, issuer, sizeof(issuer));
+    is_due = hf_begins_with(issuer, "Holdfast ") &&
+             X509_cmp_time(X509_get0_notAfter(certificate), &renewed_until) < 0;
+    X509_free(certificate);
+    return is_due;
+}
+
 static enum hf_err renew_certificate(struct hf_sys *sys,
                                      const struct hf_config *config,
                                      struct hf_enrolled *result,
@@ -569,6 +588,13 @@ static enum hf_err renew_certificate(struct hf_sys *sys,
         err =
             write_credentials(&request.out.enrollment, config->key,
                               access_of(result->path, private), result, error);
+    else if (!err && is_renewal_due(config->certificate))
+        err = hf_error_set(
+            error, HF_ERR_CONFIG,
+            "the arbiter has not renewed %.200s, which will expire; the "
+            "arbiters must use the CA that issued it as their own, and behind "
+            "a proxy they need version 0.11.0 or later",
+            result->path);
     hf_request_clear(&request);
     return err;
 }
