@@ -42,6 +42,8 @@ type cluster struct {
 	tls               atomic.Pointer[tls.Config]
 	db                *sql.DB
 	stream            stream
+	shard             *host // the only member of a second etcd cluster, or nil; see move.go
+	shardStream       stream
 	counters          []counter
 	keys              atomic.Int64
 }
@@ -121,9 +123,16 @@ func (c *cluster) program(name string) string {
 
 func (c *cluster) startArbiter(a *host) {
 	check(os.MkdirAll("/run/"+a.name, 0o700))
-	a.daemon = a.start("env", "STATE_DIRECTORY=/run/"+a.name, c.program("arbiter"), "--config=/run/arbiter.yaml",
-		"--store=etcd:"+urls("http://%s:2379", c.members, slices.Index(c.arbiters, a)),
-		"--listen=unix:/run/"+a.name+".socket,https:0.0.0.0:7420")
+	c.startArbiterWith(a, "--config=/run/arbiter.yaml", "--store="+c.storeOf(a))
+}
+
+func (c *cluster) storeOf(a *host) string {
+	return "etcd:" + urls("http://%s:2379", c.members, slices.Index(c.arbiters, a))
+}
+
+func (c *cluster) startArbiterWith(a *host, options ...string) {
+	a.daemon = a.start(append([]string{"env", "STATE_DIRECTORY=/run/" + a.name, c.program("arbiter"),
+		"--listen=unix:/run/" + a.name + ".socket,https:0.0.0.0:7420"}, options...)...)
 }
 
 func (c *cluster) restartArbiter(a *host) {

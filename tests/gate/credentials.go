@@ -115,6 +115,10 @@ http {
 `
 
 func (c *cluster) startProxy() {
+	if c.hasEnvoy() {
+		c.startEnvoy()
+		return
+	}
 	if _, err := exec.LookPath("nginx"); err != nil {
 		fail("nginx is not installed; run ./dev deps --tests")
 	}
@@ -126,6 +130,9 @@ func (c *cluster) startProxy() {
 // the proxy, beginning with the arbiter `first`.
 func (c *cluster) direct(first int) string { return urls("https://%s:7420", c.arbiters, first) }
 func (c *cluster) proxied(first int) string {
+	if c.hasEnvoy() {
+		return "https://" + c.proxy.dnsName() + ":7420"
+	}
 	return fmt.Sprintf("https://%[1]s:%[2]d,https://%[1]s:%[3]d", c.proxy.dnsName(), 7420+first, 7421-first)
 }
 

@@ -80,6 +80,9 @@ func faultNames() (names []string) {
 }
 
 func faultNamed(name string) fault {
+	if name == envoyMove {
+		return fault{name, moveBehindEnvoy, false}
+	}
 	i := slices.Index(faultNames(), name)
 	if i < 0 {
 		fail("there is no fault %q; there are: %s", name, strings.Join(faultNames(), " "))

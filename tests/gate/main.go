@@ -67,7 +67,8 @@ var (
 	ageFlag   = flag.Duration("age", 2*time.Second, "of the snapshot in restore")
 	crowdFlag = flag.Int("crowd", 50, "clients in crowd")
 	proofs    = flag.Bool("proofs", false, "add the four proofs, three times each; takes 35 minutes, or 5 and -age")
-	full      = flag.Bool("full", false, "add -proofs, and 300 more faults of leaders and holders")
+	move      = flag.Bool("move", false, "add a history in which keys move to a second cluster, behind Envoy")
+	full      = flag.Bool("full", false, "add -proofs, -move, and 300 more faults of leaders and holders")
 	mutate    = flag.String("mutants", "", "add these mutants, with commas in between, or \"all\"")
 	timed     = flag.Bool("timed", false, "also fail if a time misses its target or a session is lost; for quiet machines")
 	jobs      = flag.Int("j", 3*runtime.NumCPU(), "histories that run side by side")
@@ -111,6 +112,9 @@ func plans(seeds int) (all []plan) {
 			p := add(fmt.Sprint("crowd-", i), *firstSeed+i, 1, "crowd")
 			p.Crowd, p.TTL, p.RunsAlone = 2000, 15*time.Second, true
 		}
+	}
+	if *move || *full {
+		add(envoyMove, *firstSeed, 1, "arbiter-killed", envoyMove, "leader-killed")
 	}
 	if *full {
 		for i := range uint64(5) {
@@ -316,7 +320,7 @@ func command() bool {
 		return v.passed()
 	}
 	seeds, err := strconv.Atoi(cmp.Or(flag.Arg(0), "15"))
-	if err != nil || seeds < 0 || seeds == 0 && !*proofs && !*full && *mutate == "" || *repeat < 1 || flag.NArg() > 1 {
+	if err != nil || seeds < 0 || seeds == 0 && !*proofs && !*move && !*full && *mutate == "" || *repeat < 1 || flag.NArg() > 1 {
 		flag.Usage()
 		os.Exit(64)
 	}

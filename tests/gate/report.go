@@ -150,7 +150,7 @@ func tables(verdicts []verdict) (all []table, met bool) {
 	}
 	met = true
 	byFault := table{{"fault", "struck", "longest gap in grants", "sessions lost needlessly"}}
-	for _, name := range faultNames() {
+	for _, name := range append(faultNames(), envoyMove) {
 		var sum strike
 		for _, s := range struck[name] {
 			sum.gap, sum.lost = max(sum.gap, s.gap), sum.lost+s.lost

@@ -34,14 +34,15 @@ type etcdEvent struct {
 var holdPath = regexp.MustCompile(`^/holdfast/kv/holdfast/(?:hold|share)/(.*?)(?://.*)?$`)
 
 // follow records all changes after a revision, from whichever member has them.
-func (c *cluster) follow(after int64) {
-	s := &c.stream
+func (c *cluster) follow(after int64) { c.followMembers(&c.stream, c.members, after) }
+
+func (c *cluster) followMembers(s *stream, members []*host, after int64) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel, s.holds = cancel, map[string]event{}
 	s.revision.Store(after)
 	s.running.Go(func() {
 		for i := 2; ctx.Err() == nil; i++ {
-			c.watch(ctx, c.members[i%len(c.members)])
+			c.watch(ctx, s, members[i%len(members)])
 			time.Sleep(50 * time.Millisecond)
 		}
 	})
@@ -49,12 +50,12 @@ func (c *cluster) follow(after int64) {
 
 // watch records the changes that the member m reports. It returns when m has sent nothing
 // for a second. For its second message, m gets three seconds.
-func (c *cluster) watch(ctx context.Context, m *host) {
+func (c *cluster) watch(ctx context.Context, s *stream, m *host) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	silence := time.AfterFunc(time.Second, cancel)
 	body := must(json.Marshal(object{"create_request": object{
-		"key": []byte{0}, "range_end": []byte{0}, "start_revision": c.stream.revision.Load() + 1}}))
+		"key": []byte{0}, "range_end": []byte{0}, "start_revision": s.revision.Load() + 1}}))
 	answer, err := c.admin.Do(must(http.NewRequestWithContext(ctx, "POST", "http://"+m.ip+":2379/v3/watch", bytes.NewReader(body))))
 	if err != nil {
 		return
@@ -72,7 +73,7 @@ func (c *cluster) watch(ctx context.Context, m *host) {
 			for n < len(rest) && rest[n].Kv.Revision == rest[0].Kv.Revision {
 				n++
 			}
-			c.stream.take(rest[:n])
+			s.take(rest[:n])
 			rest = rest[n:]
 		}
 	}
@@ -115,6 +116,10 @@ func (s *stream) take(changes []etcdEvent) {
 
 // catchUp waits until everything that is committed now is recorded.
 func (c *cluster) catchUp() int64 {
+	if c.shard != nil {
+		revision := c.revision(c.shard)
+		await("the recorder has all changes of the shard", func() bool { return c.shardStream.revision.Load() >= revision })
+	}
 	revision := c.revision(c.leader())
 	await("the recorder has all changes", func() bool { return c.stream.revision.Load() >= revision })
 	return revision
