@@ -40,7 +40,7 @@ func newArbiterList(config Config) (*arbiterList, error) {
 		return nil, err
 	}
 	l := &arbiterList{configPath: config.path(), configured: found.fallback}
-	l.epochs.path = l.configPath + ".epochs"
+	l.epochs.files.hostPath = l.configPath + ".epochs"
 	for _, address := range found.addresses {
 		l.endpoints = append(l.endpoints, l.newEndpoint(address))
 	}

@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -27,7 +26,8 @@ type storeEpoch struct {
 // An epochMemory has the highest epoch of each store that this client or the tools of its host
 // have had a grant from (S13). It is safe for concurrent use.
 type epochMemory struct {
-	path string // the file in which the tools save their epochs; "" for none
+	files  epochFiles
+	saving sync.Mutex // not mu, because a renewal must not wait for a disk
 
 	mu    sync.Mutex
 	known []storeEpoch // the one that was raised last comes first
@@ -35,37 +35,52 @@ type epochMemory struct {
 
 // learn remembers the epoch of an answer, if that is a grant and names its store.
 func (m *epochMemory) learn(got *answer) {
-	m.raise(fmt.Sprintf("%s=%d", got.StoreID, got.Token>>epochShift))
+	entry := fmt.Sprintf("%s=%d", got.StoreID, got.Token>>epochShift)
+	if !m.raise(entry) {
+		return
+	}
+	m.saving.Lock()
+	defer m.saving.Unlock()
+	if saved := mergeEpochs(m.files.read()); saved.raise(entry) {
+		m.files.write(saved.entries())
+	}
 }
 
-// raise remembers an entry "STORE=EPOCH", unless it is damaged or nothing new.
-func (m *epochMemory) raise(entry string) {
+// raise remembers an entry "STORE=EPOCH", unless it is damaged or nothing new. It reports
+// whether it has done so.
+func (m *epochMemory) raise(entry string) bool {
 	match := storeAndEpoch.FindStringSubmatch(entry)
 	if match == nil {
-		return
+		return false
 	}
 	epoch, err := strconv.ParseInt(match[2], 10, 16)
 	if err != nil {
-		return
+		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	isSame := func(each storeEpoch) bool { return each.store == match[1] }
 	if at := slices.IndexFunc(m.known, isSame); at >= 0 && m.known[at].epoch >= epoch {
-		return
+		return false
 	}
 	m.known = slices.Insert(slices.DeleteFunc(m.known, isSame), 0, storeEpoch{match[1], epoch})
 	m.known = m.known[:min(len(m.known), storesMax)]
+	return true
 }
 
 // header returns the value of Holdfast-Epochs. It reads the file each time, so that a program that
 // runs for months learns from the jobs of its host, and forgets a wrong file once that is removed.
 func (m *epochMemory) header() string {
+	return strings.Join(mergeEpochs(append(m.entries(), m.files.read()...)).entries(), ",")
+}
+
+// mergeEpochs keeps the highest valid entry of each store. The first stores are preferred.
+func mergeEpochs(entries []string) *epochMemory {
 	var all epochMemory
-	for _, entry := range slices.Backward(append(m.entries(), m.saved()...)) {
+	for _, entry := range slices.Backward(entries) {
 		all.raise(entry)
 	}
-	return strings.Join(all.entries(), ",")
+	return &all
 }
 
 func (m *epochMemory) entries() (entries []string) {
@@ -75,13 +90,4 @@ func (m *epochMemory) entries() (entries []string) {
 		entries = append(entries, fmt.Sprintf("%s=%d", each.store, each.epoch))
 	}
 	return entries
-}
-
-func (m *epochMemory) saved() []string {
-	about, err := os.Lstat(m.path)
-	if err != nil || !about.Mode().IsRegular() || about.Size() > savedBytesMax || !isOursOrRoots(about) {
-		return nil
-	}
-	text, _ := os.ReadFile(m.path)
-	return strings.Split(strings.TrimSuffix(string(text), "\n"), ",")
 }

@@ -868,8 +868,8 @@ def refusals_have_their_kinds(scene):
 # ---- epochs
 
 
-@case("S13")
-def the_epoch_of_a_grant_is_sent_with_later_acquisitions(scene):
+def name_a_store(scene):
+    """Lets all grants name the same store, and returns its id."""
     store = "5" * 32
 
     def name_store(exchange):
@@ -877,6 +877,36 @@ def the_epoch_of_a_grant_is_sent_with_later_acquisitions(scene):
         return status, members | {"store_id": store}
 
     scene.proxy.on("acquire", name_store)
+    return store
+
+
+@case("S13")
+def the_epoch_of_a_grant_is_saved_for_the_host(scene):
+    store, other = name_a_store(scene), f"{'a' * 32}=1005"
+    client = scene.client(ttl=60, variables={"HOLDFAST_RULES": scene.folder / "rules"})
+    file = scene.folder / "holdfast0.yaml.epochs"
+    file.write_text(f"damaged,{other}\n")
+    epoch = int(client.hold(scene.key)) >> 48
+    assert file.read_text() == f"{store}={epoch},{other}\n"
+    assert file.stat().st_mode & 0o777 == 0o644
+
+
+@case("S13")
+def an_epoch_that_the_host_cannot_save_is_kept_in_a_private_folder(scene):
+    store, folder = name_a_store(scene), scene.folder / "rules"
+    first, second, third = (scene.client(ttl=60, variables={"HOLDFAST_RULES": folder}) for _ in range(3))
+    (scene.folder / "holdfast0.yaml.epochs").mkdir()  # not even root can replace that
+    epoch = int(first.hold(scene.key)) >> 48
+    assert second.acquire(scene.key) == "busy"
+    assert scene.proxy.seen("acquire")[-1].epochs == [f"{store}={epoch}"]
+    folder.chmod(0o777)
+    assert third.acquire(scene.key) == "busy"
+    assert scene.proxy.seen("acquire")[-1].epochs == [""]
+
+
+@case("S13")
+def the_epoch_of_a_grant_is_sent_with_later_acquisitions(scene):
+    store = name_a_store(scene)
     client = scene.client(ttl=TTL)
     epoch = int(client.hold(scene.key)) >> 48
     client.hold(scene.other_key)

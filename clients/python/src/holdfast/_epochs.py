@@ -4,6 +4,8 @@
 import os
 import re
 import stat
+import tempfile
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +25,45 @@ def _merge(entries: list[str]) -> list[str]:
     return [f"{store}={epoch}" for store, epoch in highest.items()][:_STORES_MAX]
 
 
+def _user_folder() -> Path:
+    user = os.geteuid()
+    default = f"/var/tmp/holdfast-rules-{user}" if user else "/var/lib/holdfast-rules"
+    return Path(os.environ.get("HOLDFAST_RULES") or default)
+
+
+def _is_private(folder: Path) -> bool:
+    try:
+        about = folder.lstat()
+    except OSError:
+        return False
+    is_ours = stat.S_ISDIR(about.st_mode) and about.st_uid == os.geteuid()
+    return is_ours and not about.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
+
+
+def _read(path: Path) -> list[str]:
+    try:
+        about = path.lstat()
+        is_trusted = stat.S_ISREG(about.st_mode) and about.st_uid in (0, os.geteuid())
+        if not is_trusted or about.st_size > _SAVED_BYTES_MAX:
+            return []
+        return path.read_text("ascii", "replace").removesuffix("\n").split(",")
+    except OSError:
+        return []
+
+
+def _write(path: Path, entries: list[str]) -> None:
+    """Replaces the file with one that all users can read. It does not wait for the disk."""
+    descriptor, name = tempfile.mkstemp(prefix=".epochs", dir=path.parent)
+    try:
+        with os.fdopen(descriptor, "w", encoding="ascii") as file:
+            os.fchmod(descriptor, 0o644)
+            file.write(",".join(entries) + "\n")
+        Path(name).replace(path)
+    except OSError:
+        Path(name).unlink()
+        raise
+
+
 class Epochs:
     """It has no mutex, so a child of fork can go on with it."""
 
@@ -35,7 +76,11 @@ class Epochs:
         token = str(grant.get("token"))
         if token.isdecimal():
             entry = f"{grant.get('store_id')}={int(token) >> _EPOCH_SHIFT}"
+            is_new = entry not in self._known
             self._known = _merge([entry, *self._known])
+            if is_new and entry in self._known:
+                with suppress(OSError):  # a full disk must not cost the lock
+                    self._save(entry)
 
     def header(self) -> str:
         """Returns the value of Holdfast-Epochs.
@@ -50,11 +95,19 @@ class Epochs:
         return ",".join(self._known)
 
     def _read_saved(self) -> list[str]:
+        folder = _user_folder()
+        return _read(self._path) + (_read(folder / "epochs") if _is_private(folder) else [])
+
+    def _save(self, entry: str) -> None:
+        """Adds the entry to the host's file, or else to the user's."""
+        saved = self._read_saved()
+        if entry in saved:
+            return
+        entries = _merge([entry, *saved])
         try:
-            about = self._path.lstat()
-            is_trusted = stat.S_ISREG(about.st_mode) and about.st_uid in (0, os.geteuid())
-            if not is_trusted or about.st_size > _SAVED_BYTES_MAX:
-                return []
-            return self._path.read_text("ascii", "replace").removesuffix("\n").split(",")
+            _write(self._path, entries)
         except OSError:
-            return []
+            folder = _user_folder()
+            folder.mkdir(0o700, exist_ok=True)
+            if _is_private(folder):
+                _write(folder / "epochs", entries)
