@@ -17,6 +17,8 @@
 #define DATA "db.age"
 #define FILES "files.age"
 enum { IDENTITY_MAX = 1 << 16 };
+/* A cluster that runs sends a backup at least this often. */
+enum { BACKUP_GAP_MS = 3600 * 1000 };
 
 static const char *file_of(const char *cluster, const char *server,
                            const char *name, const char *ending,
@@ -30,6 +32,12 @@ static const char *file_of(const char *cluster, const char *server,
 static const char *newest_of(const char *cluster, char to[BLOB_NAME_SIZE])
 {
     snprintf(to, BLOB_NAME_SIZE, "%s/backups/newest.json", cluster);
+    return to;
+}
+
+static const char *lower_epoch_of(const char *cluster, char to[BLOB_NAME_SIZE])
+{
+    snprintf(to, BLOB_NAME_SIZE, "%s/backups/lower-epoch.json", cluster);
     return to;
 }
 
@@ -79,15 +87,6 @@ enum hf_err backup_claim_place(const char *place, const char *cluster,
                             "choose another place with lockctl cluster backup",
                             place, cluster);
     witnesses_read(&witnesses, &only_place, false);
-    if (witnesses.highest > epoch)
-        return hf_error_set(
-            error, HF_ERR_UNAVAILABLE,
-            "the cluster serves epoch %" PRIu32 ", but %s knows %" PRIu32
-            ". If another cluster has replaced this one, stop this one. "
-            "If that was a rehearsal, choose a new place with lockctl cluster "
-            "backup. "
-            "Otherwise run lockctl epoch advance --above=%" PRIu32,
-            epoch, place, witnesses.highest, witnesses.highest);
     if (!is_dry_run && witnesses_record(&witnesses, epoch, error))
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "cannot record the epoch: %s",
@@ -156,6 +155,30 @@ static enum hf_err send_files(const struct backup_setting *setting,
     return err;
 }
 
+/* Chooses between newest.json and lower-epoch.json; see backup.h. */
+static enum hf_err choose_last_file(const char *place,
+                                    const struct snapshot *snapshot,
+                                    char file[BLOB_NAME_SIZE],
+                                    struct hf_error *error)
+{
+    struct snapshot newest;
+    enum hf_err err =
+        snapshot_read(&newest, place, newest_of(snapshot->cluster, file),
+                      snapshot->cluster, error);
+
+    if (err == HF_ERR_UNAVAILABLE)
+        return err;
+    if (!err && newest.epoch > snapshot->epoch) {
+        lockctl_note(
+            "the cluster serves epoch %" PRIu32 ", but %s/%s has %" PRIu32
+            ". If another cluster has replaced this one, stop this one. If "
+            "that was a rehearsal, erase its machine, and remove that file",
+            snapshot->epoch, place, file, newest.epoch);
+        lower_epoch_of(snapshot->cluster, file);
+    }
+    return HF_ERR_OK;
+}
+
 static enum hf_err send_descriptions(const char *place,
                                      const struct snapshot *snapshot,
                                      struct hf_error *error)
@@ -165,7 +188,8 @@ static enum hf_err send_descriptions(const char *place,
     file_of(snapshot->cluster, snapshot->server, snapshot->name, "json",
             files[0]);
     file_of(snapshot->cluster, snapshot->server, "newest", "json", files[1]);
-    newest_of(snapshot->cluster, files[2]);
+    if (choose_last_file(place, snapshot, files[2], error))
+        return error->code;
     for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++) {
         if (blob_write(place, files[i], snapshot_fields, snapshot,
                        HF_BLOB_REPLACE, error))
@@ -198,6 +222,33 @@ enum hf_err backup_send(const struct backup_setting *setting,
 
 /* ---- fetching ------------------------------------------------------------ */
 
+/* Describes the newest backup of any server. Fails if two clusters were sending
+ * backups at the end, because only the operator knows which one was real. */
+static enum hf_err read_newest(const char *place, const char *cluster,
+                               struct snapshot *newest, struct hf_error *error)
+{
+    char file[BLOB_NAME_SIZE];
+    struct snapshot lower;
+    enum hf_err err;
+
+    if (snapshot_read(newest, place, newest_of(cluster, file), cluster, error))
+        return error->code;
+    err = snapshot_read(&lower, place, lower_epoch_of(cluster, file), cluster,
+                        error);
+    if (err)
+        return err == HF_ERR_NOT_HELD ? HF_ERR_OK : err;
+    if (lower.epoch >= newest->epoch ||
+        lower.at_wall_ms < newest->at_wall_ms - BACKUP_GAP_MS)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_UNAVAILABLE,
+        "two clusters have sent backups: %s of %s in epoch %" PRIu32
+        ", and %s of %s in epoch %" PRIu32
+        "; see \"Two clusters send backups\" in operations.md",
+        lower.name, lower.server, lower.epoch, newest->name, newest->server,
+        newest->epoch);
+}
+
 enum hf_err backup_describe_newest(const struct cluster_config *config,
                                    const char *server,
                                    struct snapshot *snapshot,
@@ -205,10 +256,9 @@ enum hf_err backup_describe_newest(const struct cluster_config *config,
 {
     char file[BLOB_NAME_SIZE];
 
-    if (server)
-        file_of(config->name, server, "newest", "json", file);
-    else
-        newest_of(config->name, file);
+    if (!server)
+        return read_newest(config->backups, config->name, snapshot, error);
+    file_of(config->name, server, "newest", "json", file);
     return snapshot_read(snapshot, config->backups, file, config->name, error);
 }
 
@@ -278,7 +328,7 @@ static enum hf_err read_descriptions(struct backup *backup,
                       error))
         return error->code;
     if (!backup->name)
-        newest_of(backup->cluster, file);
+        return read_newest(backup->place, backup->cluster, snapshot, error);
     return snapshot_read(snapshot, backup->place, file, backup->cluster, error);
 }
 

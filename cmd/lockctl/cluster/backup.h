@@ -10,6 +10,11 @@
  *   SERVER/newest.json      a copy of this server's latest description
  *   newest.json             a copy of the latest description of any server
  *
+ * If newest.json has a higher epoch, the last copy goes to lower-epoch.json
+ * instead. The sender has then been replaced by a restore, or somebody has
+ * rehearsed with one. Nothing shows which, so neither cluster may stop or
+ * displace the backups of the other.
+ *
  * The archive and the operator's private key are never in a temporary file on
  * a disk.
  */
@@ -23,9 +28,9 @@
 enum hf_err backup_check_recipients(const struct backup_setting *setting,
                                     struct hf_error *error);
 /*
- * Checks that the place has no backups of another store or of a later epoch,
- * which ours would displace. Then records `epoch` there, unless this is a dry
- * run. Errors: CONFIG, UNAVAILABLE.
+ * Checks that the place has no backups of another store, which ours would
+ * displace. Then records `epoch` there, unless this is a dry run. Errors:
+ * CONFIG, UNAVAILABLE.
  */
 enum hf_err backup_claim_place(const char *place, const char *cluster,
                                const char *store_id, uint32_t epoch,

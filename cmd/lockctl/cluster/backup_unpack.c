@@ -103,7 +103,8 @@ static void print(const struct command *command, struct lockctl *ctl)
             "Both are installed. Continue with \"Restore after "
             "losing all servers\" in operations.md.\n"
             "If this is a rehearsal, stop here and use lockctl cluster drill: "
-            "a restore would end the backups of the real cluster.\n");
+            "a restore would seal the real cluster as soon as it reaches "
+            "it.\n");
 }
 
 int lockctl_cluster_unpack(struct lockctl *ctl)
