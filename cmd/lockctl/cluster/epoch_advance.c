@@ -429,6 +429,8 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     }
     witnesses_read(witnesses, advancing->config,
                    advancing->ctl->options.is_unwitnessed);
+    if (witnesses_check_lead(witnesses, info->next, error))
+        return error->code;
     if (info->next <= witnesses->highest)
         info->next = witnesses->highest + 1;
     witnesses->must_remember = checks->failed[0] != '\0';

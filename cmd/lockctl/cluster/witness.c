@@ -14,6 +14,10 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/main.h"
 
+/* How many epochs a witness may be ahead. That leaves room for a generous
+ * --above since the last snapshot. */
+enum { LEAD_MAX = 2000 };
+
 struct reservation {
     uint32_t epoch;
     char by[HF_HOST_SIZE];
@@ -132,6 +136,26 @@ enum hf_err witnesses_check(const struct witnesses *witnesses,
                         "Until more than half do, a restore or an advance "
                         "needs --unwitnessed",
                         good, witnesses->count);
+}
+
+enum hf_err witnesses_check_lead(const struct witnesses *witnesses,
+                                 uint32_t known, struct hf_error *error)
+{
+    for (size_t i = 0; i < witnesses->count; i++) {
+        const struct witness *witness = &witnesses->all[i];
+        char name[BLOB_NAME_SIZE];
+
+        if (witness->epoch <= known + LEAD_MAX)
+            continue;
+        name_file(witnesses->cluster, witness->files, name);
+        return hf_error_set(
+            error, HF_ERR_UNAVAILABLE,
+            "%s/%s has epoch %" PRIu32 ", far above the cluster's. If that "
+                                       "epoch was used, add --above=%" PRIu32
+            ". Otherwise remove the file, and find out who wrote it",
+            witness->url, name, witness->epoch, witness->epoch);
+    }
+    return HF_ERR_OK;
 }
 
 enum hf_err witnesses_record(struct witnesses *witnesses, uint32_t epoch,

@@ -61,6 +61,13 @@ enum hf_err witnesses_read_config(struct cluster_config *config,
 enum hf_err witnesses_check(const struct witnesses *witnesses,
                             struct hf_error *error);
 /*
+ * Checks that no witness is implausibly far above `known`, the highest epoch
+ * that the cluster or the operator has named. An epoch never falls, so one
+ * forged file could otherwise use up all epochs. Errors: UNAVAILABLE.
+ */
+enum hf_err witnesses_check_lead(const struct witnesses *witnesses,
+                                 uint32_t known, struct hf_error *error);
+/*
  * Reserves `epoch`, which must be above `highest`. Call this before the epoch
  * is used. Errors: UNAVAILABLE; NOT_HELD if somebody else has written to a
  * witness since witnesses_read.
