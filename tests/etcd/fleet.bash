@@ -50,7 +50,7 @@ fleet_start() {
 # serve NAME [OPTION...]: start that arbiter, or start it again.
 serve() {
     mkdir -p "$1.state"
-    arbiter --store="etcd:${link_url_of[$1]}" --classes="$D/classes" \
+    arbiter ${link_url_of[$1]:+--store="etcd:${link_url_of[$1]}"} --classes="$D/classes" \
         --etcd-state="$D/$1.state" --listen="unix:$D/$1,https:127.0.0.1:${port_of[$1]}" \
         --tls-certificate=server.pem --tls-key=server.key --tls-client-ca=ca.pem \
         "${@:2}" 2>>"$1.log" 3>&- &
