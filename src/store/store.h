@@ -598,6 +598,14 @@ struct hf_store_checks {
 /* `failed` begins with this if two etcd clusters have had the same store. */
 #define HF_CHECK_TWO_CLUSTERS "two-clusters: "
 
+/*
+ * The key below etcd's prefix in which a restore lists the members that it and
+ * earlier restores have left out. The value is "ID URL,URL,...", where ID is
+ * the decimal id of the restored cluster. It is shorter than HF_LEFT_OUT_SIZE.
+ */
+#define HF_LEFT_OUT_KEY "left-out"
+enum { HF_LEFT_OUT_SIZE = 1024 };
+
 /* What the last comparison of a cluster's data has shown of one member. */
 struct hf_store_member {
     char address[272]; /* HOST:PORT, as it is configured */

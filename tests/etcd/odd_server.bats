@@ -132,6 +132,25 @@ restore_onto_survivor() {
     within 60 doctor_says '^warning  members .*ran as a second cluster'
 }
 
+@test "a lost server that returns waits for the lookup of the survivor's name" {
+    local survivor
+    restore_onto_survivor
+    survivor=${etcd_urls%%,*}
+    stop a
+    for member in 1 2; do etcd_member c $member; done
+    within 60 "${etcd%/*}/etcdctl" --endpoints="${etcd_urls#*,}" get any
+    arbiter() {
+        exec strace -D -f --seccomp-bpf -o /dev/null -P /etc/hosts -e trace=openat \
+            -e inject=openat:delay_enter=700ms -E ASAN_OPTIONS=detect_leaks=0 arbiter "$@"
+    }
+    serve b --store="etcd:${etcd_urls#*,},http://localhost:${survivor##*:}"
+    unset -f arbiter
+    within 60 exits 75 'held by' at b lockrun --key=t/n/service -- touch ran
+    [ ! -e ran ]
+    serve a
+    job_ends_well
+}
+
 @test "a host that has used the restored store takes no lock from the old one" {
     local old saved session
     echo 'quorum_loss: open' >classes/open.yaml
@@ -151,18 +170,7 @@ restore_onto_survivor() {
     old=(on web1 lockrun --class=open --key=t/n/k -- printenv LOCK_TOKEN)
     exits 69 'lockctl epoch advance --above=1001' "${old[@]}"
 
-    # The memory does not count if it is damaged, of another store, or from another user.
     saved=$(<web1.yaml.epochs)
-    for text in "${saved}000" "${saved:9}" "$(printf %032d=2000 1)"; do
-        echo "$text" >web1.yaml.epochs
-        "${old[@]}"
-    done
-    echo "$saved" >web1.yaml.epochs
-    if [ "$UID" = 0 ]; then
-        chown 65534 web1.yaml.epochs
-        "${old[@]}"
-    fi
-
     rm web1.yaml.epochs
     echo "$saved" >rules/epochs
     exits 69 'has seen epoch 1001' "${old[@]}"

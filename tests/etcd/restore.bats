@@ -52,6 +52,42 @@ load restore
     [[ -f $D/state/snapshot.stamp && ! -e $D/victim && ! -e $D/state/backup.stamp ]]
 }
 
+@test "a forged reservation cannot use up the epochs" {
+    begin
+    lockctl cluster snapshot
+    echo '{"epoch":32766}' >"$D/backup/main/epochs/2"
+    exits 69 'epochs/2 has epoch 32766' advance
+    job
+    all stop
+    exits 69 'epochs/2 has epoch 32766' restore
+    echo '{"epoch":5000}' >"$D/backup/main/epochs/2"
+    exits 0 'epoch 5001' restore --above=5000
+}
+
+@test "members that are left out are sealed, also after a second restore, but not by a drill" {
+    begin 3
+    lockctl cluster snapshot
+    arbiter_stop
+    all stop
+    etcd_urls=$(option 0 listen-client-urls)
+    serve
+    restore m0
+    sed -i '/ m1:/,$d' "$HOLDFAST_CLUSTERS"
+    lockctl cluster snapshot
+    all stop
+    restore
+    all start
+    is_sealed() { ctl get /holdfast/store | grep two-clusters; }
+    etcd_urls=$(option 1 listen-client-urls) within 60 is_sealed
+    job
+
+    # The list names a member of the real cluster, as it does when a server was added again.
+    ctl put /holdfast/left-out "$(ctl get --print-value-only /holdfast/left-out),$etcd_urls"
+    lockctl cluster snapshot
+    lockctl cluster drill
+    job
+}
+
 @test "one survivor of three serves alone, and the others give no snapshot if they return" {
     begin 3
     lockctl cluster snapshot

@@ -173,3 +173,42 @@ END
     guide 'The lost servers come back' | grep 'epoch 2002'
     all_serve_one_cluster
 }
+
+@test "both sides of a partition restore, and only the later one serves after it" {
+    grow_back
+    on web1 'systemctl stop "writer-*"'
+    for name in s1 s2; do on $name 'systemctl start holdfast-snapshot'; done
+    partition add
+    on s3 "systemctl stop $services"
+    for name in s2 s1; do
+        # Neither side sees the backups, so both choose the same epoch.
+        on $name "systemctl stop holdfast-etcd; mount -t tmpfs none $place
+            lockctl cluster restore --yes --now --unwitnessed $name; umount $place"
+    done
+    for name in s1 s2; do within 60 on web1 "$(job_at $name)"; done
+    partition del
+    within 30 exits 69 'replaces this one' web1 "$(job_at s2)"
+    within 30 exits 69 'may have used its epoch' web1 "$(job_at s1)"
+    start_writers
+    guide 'The lost servers come back'
+    within 60 on web1 "$(job_at s1)"
+    exits 69 two-clusters web1 "$(job_at s2)"
+    grow_back
+}
+
+@test "a rehearsal with a real restore neither stops nor displaces the backups" {
+    local drill="lockctl cluster drill --identity=holdfast-backup.key $place main s2"
+    on web1 'systemctl stop "writer-*"'
+    on s1 'systemctl start holdfast-snapshot'
+    on spare "ip link set host0 down; ip address add ${ip[s1]} dev lo
+        lockctl cluster unpack --identity=holdfast-backup.key $place main s1
+        systemctl start holdfast-arbiter; lockctl cluster restore --yes --now s1"
+    on s2 'systemctl start holdfast-snapshot'
+    on s1 "$drill"
+    on spare "systemctl start holdfast-snapshot; systemctl stop $services"
+    on s2 'systemctl start holdfast-snapshot'
+    exits 69 'two clusters have sent backups' s1 "$drill"
+    on s1 "$drill --snapshot=$(grep -oP 'backups: \K\S+' <<<"$output")"
+    guide 'Two clusters send backups'
+    on s1 "$drill"
+}

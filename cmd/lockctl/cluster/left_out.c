@@ -5,9 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/words.h"
 #include "cmd/lockctl/cluster/backup.h"
 
-enum { CLUSTER_ID_SIZE = 24 };
+enum { CLUSTER_ID_SIZE = 24, URLS_MAX = 16 };
 
 void left_out_add(struct left_out *left_out,
                   const struct cluster_config *former)
@@ -59,6 +60,56 @@ const char *left_out_find_majority(const struct left_out *left_out)
             return left_out->members[i]->name;
     }
     return NULL;
+}
+
+struct url_list {
+    char text[HF_LEFT_OUT_SIZE - CLUSTER_ID_SIZE];
+    size_t count;
+};
+
+static void add_url(struct url_list *list, const char *url)
+{
+    size_t size = strlen(list->text);
+
+    if (list->count == URLS_MAX ||
+        size + 1 + strlen(url) >= sizeof(list->text) ||
+        hf_word_index(list->text, ",", url) >= 0)
+        return;
+    snprintf(list->text + size, sizeof(list->text) - size, "%s%s",
+             size ? "," : "", url);
+    list->count++;
+}
+
+enum hf_err left_out_publish(const struct left_out *left_out,
+                             struct hf_error *error)
+{
+    const struct cluster_config *config = left_out->restored;
+    char key[BLOB_URL_MAX + sizeof(HF_LEFT_OUT_KEY)];
+    struct url_list urls = {.count = 0};
+    struct child get = {.in = 0};
+    struct child put = {.in = 0};
+    char *earlier = get.text;
+    char value[HF_LEFT_OUT_SIZE];
+    char id[CLUSTER_ID_SIZE];
+
+    snprintf(key, sizeof(key), "%s" HF_LEFT_OUT_KEY, config->prefix);
+    if (cluster_config_etcdctl(
+            config, NULL, &get,
+            CHILD_ARGV("get", "--print-value-only", "--", key), error))
+        return error->code;
+    for (size_t i = 0; i < left_out->count; i++)
+        add_url(&urls, left_out->members[i]->client);
+    (void)strsep(&earlier, " "); /* the id of the earlier cluster */
+    while (earlier)
+        add_url(&urls, strsep(&earlier, ","));
+    if (!urls.count)
+        return HF_ERR_OK;
+    if (!read_cluster_id(left_out, NULL, id))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "cannot read the store from the restored cluster");
+    snprintf(value, sizeof(value), "%s %s", id, urls.text);
+    return cluster_config_etcdctl(config, NULL, &put,
+                                  CHILD_ARGV("put", "--", key, value), error);
 }
 
 static bool is_newer(const struct snapshot *one, const struct snapshot *other)

@@ -28,6 +28,13 @@ void left_out_add(struct left_out *left_out,
  */
 const char *left_out_find_majority(const struct left_out *left_out);
 /*
+ * Adds the servers to the key HF_LEFT_OUT_KEY of the restored cluster, so that
+ * its arbiters go on looking for a second cluster there. If the list gets too
+ * long, its oldest entries are dropped. Errors: CONFIG, UNAVAILABLE.
+ */
+enum hf_err left_out_publish(const struct left_out *left_out,
+                             struct hf_error *error);
+/*
  * Describes in *newer the newest backup of a server that is left out, if that
  * is newer than the snapshot. Otherwise its name is "". Errors: UNAVAILABLE,
  * DAMAGED.

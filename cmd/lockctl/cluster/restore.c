@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -500,7 +501,11 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
         return error->code;
     if (command->is_resumed)
         return HF_ERR_OK;
-    if (check_has_other_witness(command, error))
+    if (witnesses_check_lead(
+            &command->witnesses,
+            MAX(command->snapshot.epoch, (uint32_t)options->above.number),
+            error) ||
+        check_has_other_witness(command, error))
         return error->code;
     return consider_backups(command, error);
 }
@@ -626,6 +631,8 @@ static enum hf_err start_cluster(struct command *command,
     do
         err = restore_check_members(restore, error);
     while (restore_retries(restore, began, err));
+    if (!err)
+        err = left_out_publish(&command->left_out, error);
     if (!err && config->server)
         err = tell_arbiters(config, error);
     if (err)

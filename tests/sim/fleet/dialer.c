@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/hash_table.h"
+#include "base/words.h"
 #include "tests/sim/fleet/task.h"
 
 struct sim_dialer {
@@ -210,11 +211,34 @@ static void close_dialer(struct hf_dialer *dialer)
     free(dialer);
 }
 
+static void add_endpoint(struct hf_endpoint_list *list,
+                         const struct machine *member)
+{
+    struct hf_endpoint *endpoint = &list->at[list->count++];
+
+    memcpy(&endpoint->address, &member->index, sizeof(member->index));
+    endpoint->address_size = sizeof(member->index);
+    snprintf(endpoint->authority, sizeof(endpoint->authority), "%s",
+             member->name);
+}
+
+/* The URL of a simulated member is the name of its machine. */
+static bool set_left_out(struct hf_dialer *dialer, const char *urls)
+{
+    dialer->left_out.count = 0;
+    for (size_t i = 0; i < world.machine_count; i++) {
+        if (hf_word_index(urls, ",", world.machines[i].name) >= 0)
+            add_endpoint(&dialer->left_out, &world.machines[i]);
+    }
+    return true;
+}
+
 static const struct hf_dialer_ops dialer_ops = {
     .dial = dial,
     .resolve = resolve,
     .resolve_at = resolve_at,
     .refresh = refresh,
+    .set_left_out = set_left_out,
     .reload = reload,
     .certificate_expires = certificate_expires,
     .close = close_dialer,
@@ -230,16 +254,9 @@ struct hf_dialer *dialer_new(struct machine *machine, struct cluster *cluster,
     dialer->dialer.fd = -1;
     dialer->machine = machine;
     dialer->task = task_current();
-    endpoints->count = cluster->member_count;
-    for (size_t i = 0; i < endpoints->count; i++) {
-        const struct machine *member =
-            cluster->members[(first + i) % endpoints->count].machine;
-        struct hf_endpoint *endpoint = &endpoints->at[i];
-
-        memcpy(&endpoint->address, &member->index, sizeof(member->index));
-        endpoint->address_size = sizeof(member->index);
-        snprintf(endpoint->authority, sizeof(endpoint->authority), "%s",
-                 member->name);
-    }
+    for (size_t i = 0; i < cluster->member_count; i++)
+        add_endpoint(
+            endpoints,
+            cluster->members[(first + i) % cluster->member_count].machine);
     return &dialer->dialer;
 }

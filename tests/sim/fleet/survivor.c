@@ -24,6 +24,7 @@ enum { SERVERS = 3, KEYS = 512, REVISION_BUMP = 1000000 };
 static struct cluster *const old = &fleet.clusters[0];
 static struct server *const survivor = &fleet.servers[0];
 static struct cluster restored;
+static struct cluster restored_earlier; /* only with BOTH_RESTORE */
 static struct hf_sim_random *generator;
 static bool is_partition;    /* The lost servers run, but are cut off. */
 static int64_t old_advances; /* how many are tried on the lost servers */
@@ -253,11 +254,24 @@ static void miss_epochs(void)
     may_fall_until = NEVER;
 }
 
-static void restore(struct etcd_data *snapshot)
+/* Tell `cluster` that these two servers are left out, as lockctl does. */
+static void publish_left_out(struct cluster *cluster, size_t one, size_t other)
+{
+    char value[HF_LEFT_OUT_SIZE];
+
+    snprintf(value, sizeof(value), "%" PRIu64 " %s,%s", cluster->id,
+             old->members[one].machine->name,
+             old->members[other].machine->name);
+    etcd_data_change(cluster->data, "/holdfast/" HF_LEFT_OUT_KEY, value);
+}
+
+static void restore(struct etcd_data *snapshot, bool knows_others)
 {
     task_sleep(between(generator, 0, 10 * SECOND));
     SAY("restores onto the survivor");
     member_secede(&old->members[0], &restored, snapshot);
+    if (knows_others)
+        publish_left_out(&restored, 1, 2);
     task_sleep(between(generator, 0, 10 * SECOND));
     survivor->only_cluster = &restored;
     server_start(survivor);
@@ -289,6 +303,64 @@ static void check_one_cluster_is_left(void)
                      fleet.servers[1].machine->name);
 }
 
+/* ---- a restore on both sides ---- */
+
+static void restore_on_far_side(struct etcd_data *snapshot, bool knows_others)
+{
+    struct server *server = &fleet.servers[1];
+
+    SAY("restores on the other side of the partition");
+    server_kill(server);
+    member_stop(&old->members[2]);
+    member_secede(&old->members[1], &restored_earlier, snapshot);
+    if (knows_others)
+        publish_left_out(&restored_earlier, 0, 2);
+    server->only_cluster = &restored_earlier;
+    server_start(server);
+    reopen(server);
+    for (int64_t left = old_advances; left; left--)
+        (void)operator_try_unwitnessed_advance(server, old);
+}
+
+static void restore_on_both_sides(struct etcd_data *snapshot)
+{
+    /* One side lacks the other's address if that has replaced its servers. */
+    enum { NONE, EARLIER, LATER };
+    int64_t unaware = between(generator, NONE, LATER);
+
+    is_partition = has_missed_epochs = true;
+    lose_servers();
+    restore_on_far_side(etcd_data_copy(snapshot, 0), unaware != EARLIER);
+    restore(snapshot, unaware != LATER);
+    task_sleep(between(generator, 0, 3 * KEY_LASTS));
+    SAY("sees the partition end");
+    impair_links(-1, 0);
+    may_overlap_until = may_fall_until = world.now + NOTICE_LIMIT;
+    task_sleep(2 * NOTICE_LIMIT);
+    reopen(survivor);
+    task_sleep(NOTICE_LIMIT);
+    if (!epoch_at(&fleet.servers[1]).sealed)
+        verdict_fail("undetected", "the earlier restore is still in service");
+    member_rejoin(&old->members[1], &restored_earlier);
+    member_stop(&old->members[1]);
+}
+
+/* ---- the plan ---- */
+
+static void restore_on_one_side(struct etcd_data *snapshot)
+{
+    if (one_in(generator, 4))
+        miss_epochs();
+    lose_servers();
+    actors = 2;
+    (void)task_start(fleet.bob.machine, return_servers, NULL);
+    (void)task_start(fleet.bob.machine, advance_on_lost_server, NULL);
+    /* A restore without lockctl does not say whom it has left out. */
+    restore(snapshot, one_in(generator, 2));
+    while (actors)
+        task_sleep(RETRY_AFTER);
+}
+
 void survivor_run(struct fault *fault)
 {
     struct etcd_data *snapshot;
@@ -305,15 +377,10 @@ void survivor_run(struct fault *fault)
     task_sleep(between(generator, 0, 2 * KEY_LASTS));
     server_kill(survivor);
     member_stop(&old->members[0]);
-    if (one_in(generator, 4))
-        miss_epochs();
-    lose_servers();
-    actors = 2;
-    (void)task_start(fleet.bob.machine, return_servers, NULL);
-    (void)task_start(fleet.bob.machine, advance_on_lost_server, NULL);
-    restore(snapshot);
-    while (actors)
-        task_sleep(RETRY_AFTER);
+    if (choose(generator, CHOICE_BOTH_RESTORE))
+        restore_on_both_sides(snapshot);
+    else
+        restore_on_one_side(snapshot);
     if (old->members[1].outages)
         add_servers_again();
     check_one_cluster_is_left();

@@ -3,7 +3,8 @@
  * The loss of two of three servers, and a restore onto the survivor. The lost
  * servers are switched off or only cut off, and come back at any step of the
  * restore, with or without the disks of their arbiters. The survivor may have
- * missed an epoch, and operators advance the epoch on both sides.
+ * missed an epoch, and operators advance the epoch on both sides. Or they
+ * restore on both sides of a partition, and the later restore counts.
  *
  * The other checks know only one copy of the data, so this plan has its own
  * clients and checks. A run fails if a key has two holders or if the epoch of

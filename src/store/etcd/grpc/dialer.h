@@ -77,6 +77,10 @@ struct hf_dialer_ops {
     struct hf_time (*resolve_at)(const struct hf_dialer *dialer);
     /* Make `resolve` look up the host names again within a second. */
     void (*refresh)(struct hf_dialer *dialer);
+    /* Replace dialer->left_out with `urls`, which are separated by commas.
+     * `resolve` looks up their names too. If `urls` is empty or invalid, the
+     * list becomes empty. Returns false if memory ran out. */
+    bool (*set_left_out)(struct hf_dialer *dialer, const char *urls);
     /* Read the TLS files again. Errors: CONFIG, DENIED, NOMEM. After an error
      * the previous certificates stay in use. */
     enum hf_err (*reload)(struct hf_dialer *dialer, struct hf_error *error);
@@ -94,6 +98,9 @@ struct hf_dialer {
      * do, or -1. */
     int fd;
     struct hf_endpoint_list endpoints; /* always has at least one entry */
+    /* The former members that restores have left out. They get no requests,
+     * but may have a second cluster (seal/two_clusters.h). */
+    struct hf_endpoint_list left_out;
 };
 
 #endif

@@ -351,14 +351,15 @@ size_t hf_grpc_authority_count(const struct hf_grpc *grpc)
     return count;
 }
 
-struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint)
+struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc,
+                               const struct hf_endpoint *endpoint)
 {
     struct hf_grpc *other = new_handle(grpc->dialer);
 
     if (!other)
         return NULL;
     other->is_side = true;
-    other->member = grpc->dialer->endpoints.at[endpoint];
+    other->member = *endpoint;
     other->probe_key = grpc->probe_key;
     if (hf_grpc_set_auth_token(other, grpc->auth_token ? grpc->auth_token : ""))
         return other;

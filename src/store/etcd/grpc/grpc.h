@@ -56,13 +56,14 @@ void hf_grpc_avoid(struct hf_grpc *grpc, uint64_t cluster, uint64_t member);
 /* Undo hf_grpc_avoid if that has named a member of this cluster. */
 void hf_grpc_stop_avoiding(struct hf_grpc *grpc, uint64_t cluster);
 /*
- * Create a side handle: a second handle that connects only to the address with
- * the index `endpoint`, with the same TLS settings and login token. The
+ * Create a side handle: a second handle that connects only to the address
+ * `endpoint`, with the same TLS settings and login token. The
  * descriptor of `grpc` also becomes readable when the side handle has work. The
  * side handle's time limits are a few seconds. Close the side handle before
  * `grpc`, because it uses the dialer of `grpc`. Returns NULL if memory ran out.
  */
-struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint);
+struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc,
+                               const struct hf_endpoint *endpoint);
 /* Close the connection and free the handle. Open calls are forgotten. */
 void hf_grpc_close(struct hf_grpc *grpc);
 

@@ -175,7 +175,8 @@ static void run_search(struct hf_grpc *grpc, struct hf_time now)
 
     grpc->dialer->ops->refresh(grpc->dialer);
     while (search->count < grpc->dialer->endpoints.count) {
-        struct hf_grpc *side = hf_grpc_beside(grpc, search->count);
+        struct hf_grpc *side =
+            hf_grpc_beside(grpc, &grpc->dialer->endpoints.at[search->count]);
 
         if (!side)
             break;

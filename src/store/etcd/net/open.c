@@ -17,6 +17,7 @@
 struct tcp_dialer {
     struct hf_dialer dialer; /* must be the first member */
     struct hf_resolver *resolver;
+    struct hf_resolver *left_out_resolver; /* NULL if none is left out */
     bool has_new_endpoints;        /* since the last call of `resolve` */
     struct hf_connection_tls *tls; /* NULL for plain HTTP */
 };
@@ -41,17 +42,39 @@ static bool resolve(struct hf_dialer *dialer, struct hf_time now)
     bool has_new = tcp->has_new_endpoints;
 
     tcp->has_new_endpoints = false;
+    if (tcp->left_out_resolver)
+        (void)hf_resolver_step(tcp->left_out_resolver, &dialer->left_out, now);
     return hf_resolver_step(tcp->resolver, &dialer->endpoints, now) || has_new;
 }
 
 static struct hf_time resolve_at(const struct hf_dialer *dialer)
 {
-    return hf_resolver_wake_at(((const struct tcp_dialer *)dialer)->resolver);
+    const struct tcp_dialer *tcp = (const struct tcp_dialer *)dialer;
+    struct hf_time at = hf_resolver_wake_at(tcp->resolver);
+
+    if (!tcp->left_out_resolver)
+        return at;
+    return hf_time_min(at, hf_resolver_wake_at(tcp->left_out_resolver));
 }
 
 static void refresh(struct hf_dialer *dialer)
 {
     hf_resolver_refresh(tcp_of(dialer)->resolver);
+}
+
+static bool set_left_out(struct hf_dialer *dialer, const char *urls)
+{
+    struct tcp_dialer *tcp = tcp_of(dialer);
+    struct hf_error ignored;
+
+    hf_resolver_free(tcp->left_out_resolver);
+    tcp->left_out_resolver = NULL;
+    if (hf_endpoints_read(urls, &dialer->left_out, &ignored)) {
+        dialer->left_out.count = 0;
+        return true;
+    }
+    tcp->left_out_resolver = hf_resolver_new(&dialer->left_out, dialer->fd);
+    return tcp->left_out_resolver != NULL;
 }
 
 static enum hf_err reload(struct hf_dialer *dialer, struct hf_error *error)
@@ -71,6 +94,7 @@ static int64_t certificate_expires(const struct hf_dialer *dialer)
 static void close_dialer(struct hf_dialer *dialer)
 {
     hf_resolver_free(tcp_of(dialer)->resolver);
+    hf_resolver_free(tcp_of(dialer)->left_out_resolver);
     hf_connection_tls_free(tcp_of(dialer)->tls);
     if (dialer->fd >= 0)
         (void)close(dialer->fd);
@@ -82,6 +106,7 @@ static const struct hf_dialer_ops tcp_ops = {
     .resolve = resolve,
     .resolve_at = resolve_at,
     .refresh = refresh,
+    .set_left_out = set_left_out,
     .reload = reload,
     .certificate_expires = certificate_expires,
     .close = close_dialer,

@@ -158,6 +158,10 @@ static const Hf__TxnRequest *build_txn(struct hf_build *build,
         op = hf_build_put(build, store, hf_etcd_identity_value(build, 0), 0);
     } else if (step == HF_STEP_CANARY) {
         op = hf_build_put(build, canary, (ProtobufCBinaryData){0, NULL}, 0);
+    } else if (step == HF_STEP_LAST) {
+        txn->success[txn->n_success++] =
+            hf_build_range(build, hf_build_key(build, HF_LEFT_OUT_KEY, none));
+        op = hf_build_range(build, store);
     } else {
         txn->success[txn->n_success++] = hf_build_range(build, canary);
         op = hf_build_range(build, store);
@@ -567,6 +571,7 @@ static void handle_txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
          * may be outdated. */
         ask_first(etcd);
     } else {
+        hf_etcd_follow_left_out(etcd, first->n_kvs ? first->kvs[0] : NULL);
         conclude_round(etcd, answer);
     }
 }

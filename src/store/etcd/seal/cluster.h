@@ -29,7 +29,7 @@ struct hf_etcd_round {
         HF_STEP_STATUS,
         HF_STEP_MEMBERS,
         HF_STEP_COMMIT, /* read our last put, at its revision */
-        HF_STEP_LAST,   /* read the store record again */
+        HF_STEP_LAST,   /* read HF_LEFT_OUT_KEY, and the store record again */
         HF_STEP_BIND,   /* write the store record, and begin again */
         HF_STEP_CANARY,
         HF_STEP_AGREE

@@ -9,6 +9,9 @@
  * A member that merely lags answers a linearizable read only after it has
  * caught up. So an answer with an older revision shows that the member has lost
  * changes. If a member does not answer, that is not treated as a failed check.
+ *
+ * The members that a restore has left out get only the first read, which shows
+ * whether they have a second cluster of the store (two_clusters.h).
  */
 #include "store/etcd/seal/compare_members.h"
 
@@ -32,6 +35,7 @@ struct member {
     enum { CONNECTING, REVISION, KEYS, AGREES, SEALING } step;
     uint64_t id;
     bool is_of_other_cluster;
+    bool is_left_out;
     struct hf_store_member result; /* set when this member is finished */
 };
 
@@ -50,6 +54,8 @@ struct hf_etcd_comparison {
     uint64_t digest; /* the hash of that member's answer */
     uint32_t agreeing;
     size_t open; /* how many members are not finished */
+    /* How many host names were still being looked up at the start. */
+    size_t lookups;
     struct member members[HF_ENDPOINTS_MAX];
     /* The results of the last complete comparison, for status.members. */
     struct hf_store_member published[HF_ENDPOINTS_MAX];
@@ -81,7 +87,7 @@ static void publish_results(struct hf_etcd *etcd)
             &etcd->comparison->members[i].result;
         size_t at = 0;
 
-        if (!result->address[0])
+        if (!result->address[0] || etcd->comparison->members[i].is_left_out)
             continue;
         while (at < count &&
                strcmp(published[at].address, result->address) != 0)
@@ -176,7 +182,8 @@ static bool send_read(struct hf_etcd *etcd, struct member *member)
  * fails, the next comparison tries again. Returns false if memory ran out.
  */
 static bool send_seal(struct hf_etcd *etcd, struct member *member,
-                      const Hf__KeyValue *kv)
+                      const Hf__KeyValue *kv, const char *failed,
+                      uint32_t epoch_min)
 {
     struct hf_build build = {.etcd = etcd, .left = 16 * HF_BUILD_OP};
     ProtobufCBinaryData key, value;
@@ -188,7 +195,7 @@ static bool send_seal(struct hf_etcd *etcd, struct member *member,
         return false;
     member->step = SEALING;
     key = hf_build_key(&build, "store", (struct hf_bytes){0});
-    value = hf_etcd_sealed_value(&build, kv, HF_ETCD_REPLACED);
+    value = hf_etcd_sealed_value(&build, kv, failed, epoch_min);
     txn = hf_build_txn(&build, 1, 1, 0);
     hf_build_if(&build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, (uint64_t)kv->mod_revision);
@@ -263,6 +270,24 @@ static void compare_page(struct hf_etcd *etcd, struct member *member,
     comparison->agreeing++;
 }
 
+/* Handle a copy of our store, whose store record is `kv`. Returns true if
+ * another call was sent to the member. */
+static bool handle_copy(struct hf_etcd *etcd, struct member *member,
+                        const Hf__Header *header, const Hf__KeyValue *kv,
+                        const struct hf_etcd_copy *copy)
+{
+    enum hf_etcd_meeting meeting =
+        hf_etcd_meet(etcd, copy, hf_grpc_member(member->grpc));
+
+    if (meeting != HF_ETCD_SWITCHED && !member->is_left_out)
+        hf_grpc_avoid(etcd->grpc, header->cluster_id, header->member_id);
+    if (meeting == HF_ETCD_RAISE_OTHER)
+        return send_seal(etcd, member, kv, HF_ETCD_EPOCH_WAS_USED,
+                         etcd->identity.epoch_min);
+    return meeting == HF_ETCD_SEAL_OTHER &&
+           send_seal(etcd, member, kv, HF_ETCD_REPLACED, 0);
+}
+
 /* Returns true if another call was sent to the member. */
 static bool handle_other_cluster(struct hf_etcd *etcd, struct member *member,
                                  const Hf__TxnResponse *answer)
@@ -274,14 +299,11 @@ static bool handle_other_cluster(struct hf_etcd *etcd, struct member *member,
     member->is_of_other_cluster = true;
     if (record && record->n_kvs &&
         hf_etcd_read_copy(etcd, header->cluster_id, record->kvs[0], &copy)) {
-        enum hf_etcd_meeting meeting =
-            hf_etcd_meet(etcd, &copy, hf_grpc_member(member->grpc));
-
-        if (meeting != HF_ETCD_SWITCHED)
-            hf_grpc_avoid(etcd->grpc, header->cluster_id, header->member_id);
-        return meeting == HF_ETCD_SEAL_OTHER &&
-               send_seal(etcd, member, record->kvs[0]);
+        copy.is_left_out = member->is_left_out;
+        return handle_copy(etcd, member, header, record->kvs[0], &copy);
     }
+    if (member->is_left_out)
+        return false;
     snprintf(etcd->notice, sizeof(etcd->notice),
              "etcd at %s belongs to another cluster than %s: correct the "
              "addresses of the store",
@@ -313,7 +335,7 @@ static bool handle_answer(struct hf_etcd *etcd, struct member *member,
         return false;
     /* A member forgets our login token when it restarts, so log in again in the
      * next round of checks (cluster.h). */
-    if (member->call.status == HF_RPC_UNAUTHENTICATED)
+    if (member->call.status == HF_RPC_UNAUTHENTICATED && !member->is_left_out)
         etcd->round.needs_login = true;
     if (member->call.status == HF_RPC_OK)
         answer = hf_etcd_unpack(&member->call, &hf__txn_response__descriptor,
@@ -322,6 +344,8 @@ static bool handle_answer(struct hf_etcd *etcd, struct member *member,
         return false;
     if (answer->header->cluster_id != etcd->cluster)
         return handle_other_cluster(etcd, member, answer);
+    if (member->is_left_out)
+        return false;
     if ((uint64_t)answer->header->revision < etcd->comparison->revision)
         hf_etcd_seal(etcd, "agreement: %.47s lacks changes that %.47s has",
                      address, hf_grpc_member(etcd->grpc));
@@ -351,9 +375,27 @@ static bool run_member(struct hf_etcd *etcd, struct member *member)
     return !hf_grpc_why(member->grpc)[0];
 }
 
+static size_t lookups_in(const struct hf_endpoint_list *list)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++)
+        count += !list->at[i].address_size && !list->at[i].look_up_error;
+    return count;
+}
+
+/* Returns how many host names have had no answer yet. */
+static size_t count_lookups(const struct hf_etcd *etcd)
+{
+    const struct hf_dialer *dialer = hf_grpc_dialer(etcd->grpc);
+
+    return lookups_in(&dialer->endpoints) + lookups_in(&dialer->left_out);
+}
+
 bool hf_etcd_comparison_is_running(const struct hf_etcd *etcd)
 {
-    return etcd->comparison && etcd->comparison->open;
+    return etcd->comparison &&
+           (etcd->comparison->open || etcd->comparison->lookups);
 }
 
 struct hf_time hf_etcd_comparison_tick(struct hf_etcd *etcd)
@@ -362,6 +404,12 @@ struct hf_time hf_etcd_comparison_tick(struct hf_etcd *etcd)
 
     if (!hf_etcd_comparison_is_running(etcd))
         return at;
+    /* Begin again with the new address. Otherwise a slow name server would let
+     * an arbiter serve without having looked for a second cluster there. */
+    if (count_lookups(etcd) < etcd->comparison->lookups) {
+        hf_etcd_comparison_stop(etcd);
+        hf_etcd_comparison_start(etcd);
+    }
     for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++) {
         struct member *member = &etcd->comparison->members[i];
 
@@ -377,12 +425,31 @@ struct hf_time hf_etcd_comparison_tick(struct hf_etcd *etcd)
 
 void hf_etcd_comparison_stop(struct hf_etcd *etcd)
 {
-    for (size_t i = 0; etcd->comparison && i < HF_ENDPOINTS_MAX; i++)
+    if (!etcd->comparison)
+        return;
+    for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++)
         finish_member(etcd->comparison, &etcd->comparison->members[i]);
+    etcd->comparison->lookups = 0;
+}
+
+static void add_member(struct hf_etcd *etcd, const struct hf_endpoint *endpoint,
+                       bool is_left_out)
+{
+    struct hf_etcd_comparison *comparison = etcd->comparison;
+    struct member *member;
+
+    if (comparison->open == HF_ENDPOINTS_MAX)
+        return;
+    member = &comparison->members[comparison->open];
+    *member = (struct member){.grpc = hf_grpc_beside(etcd->grpc, endpoint),
+                              .is_left_out = is_left_out};
+    hf_rpc_init(&member->call, "", false);
+    comparison->open += member->grpc != NULL;
 }
 
 void hf_etcd_comparison_start(struct hf_etcd *etcd)
 {
+    const struct hf_dialer *dialer = hf_grpc_dialer(etcd->grpc);
     size_t count = hf_grpc_endpoint_count(etcd->grpc);
     struct hf_etcd_comparison *comparison;
 
@@ -392,7 +459,8 @@ void hf_etcd_comparison_start(struct hf_etcd *etcd)
     if (!comparison || comparison->open)
         return;
     memset(comparison->members, 0, sizeof(comparison->members));
-    if (count == 1) {
+    comparison->lookups = count_lookups(etcd);
+    if (count == 1 && !dialer->left_out.count) {
         comparison->members[0].result = describe_member(etcd->grpc, true);
         comparison->agreeing = 1;
         publish_results(etcd);
@@ -403,11 +471,12 @@ void hf_etcd_comparison_start(struct hf_etcd *etcd)
     comparison->end_size = 0;
     comparison->from_size = comparison->next_size;
     memcpy(comparison->from, comparison->next, comparison->next_size);
-    for (size_t i = 0; i < count; i++) {
-        struct member *member = &comparison->members[i];
+    for (size_t i = 0; i < count; i++)
+        add_member(etcd, &dialer->endpoints.at[i], false);
+    for (size_t i = 0; i < dialer->left_out.count; i++) {
+        const struct hf_endpoint *endpoint = &dialer->left_out.at[i];
 
-        *member = (struct member){.grpc = hf_grpc_beside(etcd->grpc, i)};
-        hf_rpc_init(&member->call, "", false);
-        comparison->open += member->grpc != NULL;
+        if (hf_endpoints_find(&dialer->endpoints, endpoint) == count)
+            add_member(etcd, endpoint, true);
     }
 }

@@ -174,7 +174,7 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
 
 ProtobufCBinaryData hf_etcd_sealed_value(struct hf_build *build,
                                          const Hf__KeyValue *kv,
-                                         const char *failed)
+                                         const char *failed, uint32_t epoch_min)
 {
     ProtobufCBinaryData value = {0, NULL};
     struct hf_error ignored;
@@ -184,6 +184,7 @@ ProtobufCBinaryData hf_etcd_sealed_value(struct hf_build *build,
         return value;
     snprintf(record.seal.failed, sizeof(record.seal.failed), "%s", failed);
     record.seal.last_seen = record.identity.epoch_min++;
+    record.identity.epoch_min = MAX(record.identity.epoch_min, epoch_min);
     record.is_unused = false;
     value = encode_record(build, &record);
     clear_record(&record);

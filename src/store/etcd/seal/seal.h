@@ -69,11 +69,13 @@ bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch);
 ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
                                            uint32_t epoch_min);
 /*
- * Build the value that seals another cluster, whose store record `kv` has no
- * seal, with the check `failed`. The value is empty if memory ran out.
+ * Build the value that seals another cluster, whose store record is `kv`, with
+ * the check `failed`. Its next epoch will be at least `epoch_min`. The value is
+ * empty if memory ran out.
  */
 ProtobufCBinaryData hf_etcd_sealed_value(struct hf_build *build,
                                          const Hf__KeyValue *kv,
-                                         const char *failed);
+                                         const char *failed,
+                                         uint32_t epoch_min);
 
 #endif

@@ -3,20 +3,39 @@
 #include "store/etcd/seal/two_clusters.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "store/etcd/seal/seal.h"
 #include "store/etcd/state.h"
 
-#define EPOCH_WAS_USED                                                         \
-    HF_CHECK_TWO_CLUSTERS                                                      \
-    "the cluster that this one has replaced may have used its "                \
-    "epoch, or a higher one"
+void hf_etcd_follow_left_out(struct hf_etcd *etcd, const Hf__KeyValue *kv)
+{
+    struct hf_dialer *dialer = hf_grpc_dialer(etcd->grpc);
+    char value[HF_LEFT_OUT_SIZE] = "";
+    const char *urls = "";
+    char *rest;
+
+    if (kv && kv->value.len && kv->value.len < sizeof(value))
+        memcpy(value, kv->value.data, kv->value.len);
+    /* The list does not count in a copy of the data. A drill would otherwise
+     * find the real cluster at members that were added again, and seal it. */
+    if (strtoull(value, &rest, 10) == etcd->cluster && *rest == ' ')
+        urls = rest + 1;
+    if (strcmp(urls, etcd->left_out) != 0 &&
+        dialer->ops->set_left_out(dialer, urls))
+        snprintf(etcd->left_out, sizeof(etcd->left_out), "%s", urls);
+}
 
 static bool is_newer(const struct hf_etcd_copy *one,
                      const struct hf_etcd_copy *other)
 {
     if (one->restored_at_ms != other->restored_at_ms)
         return one->restored_at_ms > other->restored_at_ms;
+    /* Two restores of the same data get the same time if both clocks are behind
+     * that of the restore before. */
+    if (one->restored_at_ms)
+        return one->cluster > other->cluster;
     /* Version 0.10.0 did not record the time of a restore. */
     return !one->is_sealed &&
            one->epoch_min > other->epoch_min - other->is_sealed;
@@ -26,7 +45,7 @@ void hf_etcd_take_seal_along(struct hf_etcd *etcd)
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
-    snprintf(memory->failed, sizeof(memory->failed), EPOCH_WAS_USED);
+    snprintf(memory->failed, sizeof(memory->failed), HF_ETCD_EPOCH_WAS_USED);
 }
 
 static void switch_to(struct hf_etcd *etcd, const struct hf_etcd_copy *newer,
@@ -63,6 +82,9 @@ static enum hf_etcd_meeting meet_newer(struct hf_etcd *etcd,
     /* The restore has not finished, so the operator may yet give it up. */
     if (newer->is_sealed && newer->epoch_min >= own->epoch_min)
         return HF_ETCD_STAY;
+    if (newer->is_left_out)
+        return newer->epoch_min < own->epoch_min ? HF_ETCD_RAISE_OTHER
+                                                 : HF_ETCD_STAY;
     switch_to(etcd, newer, address);
     return HF_ETCD_SWITCHED;
 }
@@ -76,7 +98,7 @@ static void meet_older(struct hf_etcd *etcd, const struct hf_etcd_copy *own,
 
     etcd->round.has_met |= !older->is_sealed;
     if (used >= own->epoch_min) {
-        hf_etcd_seal_above(etcd, used, EPOCH_WAS_USED);
+        hf_etcd_seal_above(etcd, used, HF_ETCD_EPOCH_WAS_USED);
     } else if (!own->is_sealed &&
                memory->superseded_cluster != older->cluster) {
         memory->superseded_cluster = older->cluster;
@@ -89,7 +111,8 @@ enum hf_etcd_meeting hf_etcd_meet(struct hf_etcd *etcd,
                                   const char *address)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
-    const struct hf_etcd_copy own = {.restored_at_ms = memory->restored_at_ms,
+    const struct hf_etcd_copy own = {.cluster = etcd->cluster,
+                                     .restored_at_ms = memory->restored_at_ms,
                                      .epoch_min = memory->identity.epoch_min,
                                      .is_sealed =
                                          etcd->checks.failed[0] != '\0'};

@@ -7,6 +7,8 @@
 #ifndef HF_STORE_ETCD_SEAL_TWO_CLUSTERS_H
 #define HF_STORE_ETCD_SEAL_TWO_CLUSTERS_H
 
+#include <etcd.pb-c.h>
+
 #include "store/store.h"
 
 struct hf_etcd;
@@ -17,19 +19,32 @@ struct hf_etcd_copy {
     int64_t restored_at_ms; /* since 1970; 0 if it was never restored */
     uint32_t epoch_min;
     bool is_sealed;
+    /* It was found at a member that a restore has left out. The handle sends no
+     * requests there, so it cannot switch to this copy. */
+    bool is_left_out;
 };
 
 /* The failed check of the older cluster. */
 #define HF_ETCD_REPLACED                                                       \
     HF_CHECK_TWO_CLUSTERS                                                      \
     "the store was restored to another cluster, which replaces this one"
+/* The failed check of the newer cluster, if its epoch is not the higher one. */
+#define HF_ETCD_EPOCH_WAS_USED                                                 \
+    HF_CHECK_TWO_CLUSTERS                                                      \
+    "the cluster that this one has replaced may have used its "                \
+    "epoch, or a higher one"
 
 enum hf_etcd_meeting {
     HF_ETCD_STAY,
     HF_ETCD_SEAL_OTHER, /* stay, and write the seal into the other cluster */
+    /* Stay, and seal the other cluster until it has passed our epochs. */
+    HF_ETCD_RAISE_OTHER,
     HF_ETCD_SWITCHED
 };
 
+/* Give the dialer the members that `kv` lists, which is the key
+ * HF_LEFT_OUT_KEY, or NULL if that does not exist. */
+void hf_etcd_follow_left_out(struct hf_etcd *etcd, const Hf__KeyValue *kv);
 /*
  * Handle the copy `other`, which was found at `address`. This may seal the
  * store, or make the handle switch to the other cluster.
