@@ -208,7 +208,7 @@ END
     on spare "systemctl start holdfast-snapshot; systemctl stop $services"
     on s2 'systemctl start holdfast-snapshot'
     exits 69 'two clusters have sent backups' s1 "$drill"
-    on s1 "$drill --snapshot=$(grep -oP 'backups: \K\S+' <<<"$output")"
+    on s1 "$drill --snapshot=$(grep -m1 -oP 'backups: \K\S+' <<<"$output")"
     guide 'Two clusters send backups'
     on s1 "$drill"
 }
