@@ -2,10 +2,11 @@
 /* Leaves one of two clusters of a store in service; see two_clusters.h. */
 #include "store/etcd/seal/two_clusters.h"
 
+#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "base/words.h"
 #include "store/etcd/seal/seal.h"
 #include "store/etcd/state.h"
 
@@ -14,14 +15,15 @@ void hf_etcd_follow_left_out(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     struct hf_dialer *dialer = hf_grpc_dialer(etcd->grpc);
     char value[HF_LEFT_OUT_SIZE] = "";
     const char *urls = "";
-    char *rest;
+    char own_id[24];
 
+    snprintf(own_id, sizeof(own_id), "%" PRIu64 " ", etcd->cluster);
     if (kv && kv->value.len && kv->value.len < sizeof(value))
         memcpy(value, kv->value.data, kv->value.len);
     /* The list does not count in a copy of the data. A drill would otherwise
      * find the real cluster at members that were added again, and seal it. */
-    if (strtoull(value, &rest, 10) == etcd->cluster && *rest == ' ')
-        urls = rest + 1;
+    if (hf_begins_with(value, own_id))
+        urls = value + strlen(own_id);
     if (strcmp(urls, etcd->left_out) != 0 &&
         dialer->ops->set_left_out(dialer, urls))
         snprintf(etcd->left_out, sizeof(etcd->left_out), "%s", urls);
