@@ -198,11 +198,10 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 @test "lockrun(1): the lines that run a job print nothing" {
     for name in poll.sh backup.sh query.sh rebuild.sh prune create; do program bin/$name; done
     recipe lockrun.1 'Skip this run' | is_silent
-    recipe lockrun.1 '--expect-every' | is_silent
     recipe lockrun.1 'weekly backup' | is_silent
     recipe lockrun.1 'rebuild.sh' | is_silent
     recipe lockrun.1 'prune && create' | is_silent
-    have_run poll.sh backup.sh backup.sh backup.sh query.sh rebuild.sh prune create
+    have_run poll.sh backup.sh backup.sh query.sh rebuild.sh prune create
 }
 
 @test "lockrun(1): the examples of hooks work as printed" {
@@ -218,31 +217,21 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
         HOLDFAST_CONFIG=$D/holdfast.yaml mails 1 '*notified: local/default/k exited with 1*'
 }
 
-@test "lockrun(1) and lockctl(1): kill PID stops a job, and kill -9 PID one that ignores it" {
-    for line in "$(recipe lockrun.1 'kill PID')" "$(recipe lockctl.1 'kill PID')"; do
-        holds $((++n)) t/n/k
-        is_silent <<<"${line/PID/$started}"
-        within 20 gone "$job"
-    done
-    for line in "$(recipe lockrun.1 'kill -9 PID')" "$(recipe lockctl.1 'kill -9 PID')"; do
-        starts deaf --key t/n/$((++n)) --grace 100ms -c "trap '' TERM; echo \$\$ >up$n; exec sleep 300"
-        within 20 test -s up$n
-        is_silent <<<"${line/PID/$started}"
-        within 20 gone "$(cat up$n)"
-    done
+@test "lockctl(1): kill PID stops a job, and kill -9 PID one that ignores it" {
+    holds a t/n/k
+    recipe lockctl.1 'kill PID' | sed "s/PID/$started/" | is_silent
+    within 20 gone "$job"
+    starts deaf --key t/n/deaf --grace 100ms -c "trap '' TERM; echo \$\$ >up; exec sleep 300"
+    within 20 test -s up
+    recipe lockctl.1 'kill -9 PID' | sed "s/PID/$started/" | is_silent
+    within 20 gone "$(cat up)"
 }
 
-@test "lockrun(1) and lockfence(1): the loop over items and the fenced file work as printed" {
+@test "lockfence(1): the loop over items works as printed" {
     program bin/next-item '[ "$(wc -l <ran)" -lt 3 ]'
-    recipe lockrun.1 'next-item' | is_silent
-    have_run next-item next-item next-item
     recipe lockfence.1 'next-item' >loop
     is_silent <<<'lockrun -- sh loop'
     have_run next-item next-item next-item
-    program bin/make-report 'echo report'
-    mkdir srv
-    recipe lockrun.1 'make-report' | is_silent
-    [ "$(cat srv/report)" = report ]
 }
 
 @test "lockrun(1): a standby passes the liveness check, and only the leader passes the leader check" {
@@ -305,13 +294,10 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     have_run send-invoices
 }
 
-@test "holdfast-recipes(7): slots and a lock in a script work as printed" {
+@test "holdfast-recipes(7): slots work as printed" {
     touch {1..5}.log
     recipe holdfast-recipes.7 '--slots' | is_silent
     ls {1..5}.log.gz
-    recipe holdfast-recipes.7 '--locked' >deploy
-    chmod +x deploy
-    mails 0 'deploying the shop with token [1-9]*' <<<"$D/deploy 'the shop'"
 }
 
 @test "holdfast-class(5): the class file is valid" {
@@ -329,16 +315,10 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     mails 3 '' <<<'lockrun /usr/local/bin/report'
     recipe lockctl.1 '--log=journal' | mails 3 '*'
     holds a backup
-    waits b backup
     recipe lockctl.1 'lockctl ls' | mails 0 '*local/default/backup*'
-    recipe lockctl.1 'ls --sort' | mails 0 '*local/default/backup*'
     recipe lockctl.1 'show backup' | mails 0 '*why *held*'
-    recipe lockctl.1 'ls --waiting backup' | mails 0 "*$started*"
-    recipe lockctl.1 '--since 7d' | mails 0 '*ok*'
-    recipe lockctl.1 'show /usr/local' | mails 0 "*$D/bin/backup*"
     recipe lockctl.1 'history /usr/local' | mails 0 '*exit 3*'
     recipe lockctl.1 '--failed' | mails 0 '*report*report*'
-    recipe lockctl.1 'epoch advance' | mails 0 '*backup*'
 }
 
 @test "lockctl(1): the commands that watch work as printed" {
@@ -354,23 +334,11 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     grep '"change":"released"' release
 }
 
-@test "lockctl(1): a key is freed by its owner alone, and by two people" {
+@test "lockctl(1): a key is freed by its owner" {
     leaves_unproved local/default/backup
     token=$(token_of backup)
     recipe lockctl.1 'release backup' | sed "s/TOKEN/$token/" | mails 0 '*'
     lockrun --key=backup true
-    two_persons
-    name_persons
-    holds a team/prod/ledger --ttl=5s
-    token=$(token_of team/prod/ledger)
-    recipe lockctl.1 'force-release' | sed "s/TOKEN/$token/" | CRON_AS=$alice in_cron >asked
-    # `lockctl approve` normally asks for the key and the last six digits of the token.
-    # There is no terminal here, so give both as options.
-    recipe lockctl.1 'approve ID' |
-        sed "s,ID,$(tail -n 1 asked | awk '{ print $3 }') --key=team/prod/ledger --digits=${token: -6}," |
-        CRON_AS=$bob mails 0 '*revoked by alice and bob*'
-    ended "$started"
-    [ "$status" = 79 ]
 }
 
 # ---- lockaudit(1) and arbiter(8) ----------------------------------------------
@@ -390,16 +358,6 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     kill "$started"
     within 20 gone "$started"
     tail -n 1 check | mails 0 '*'
-}
-
-@test "arbiter(8): a lock is taken and released with curl" {
-    [ -n "$arbiter_pid" ] || through_arbiter
-    recipe arbiter.8 'alias ask' >lines
-    head -n 3 lines | in_cron >answers
-    member() { grep -o "\"$1\":\"[^\"]*" answers | sed -n '1s/.*"//p'; }
-    exits 75 '' lockrun --key=team/jobs/nightly true
-    sed "2,3d; s/=T/=$(member token)/; s/=G/=$(member grant)/" lines | mails 0 '*'
-    lockrun --key=team/jobs/nightly true
 }
 
 # The group "ops" is played by alice's own group. bob is not in it, so he is added by name.

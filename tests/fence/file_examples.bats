@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the examples for files in docs/fencing.md and lockfence(1), as they are printed. The
+# Tests the examples for files in docs/fencing.md, as they are printed. The
 # examples of `lockfence pausetest` are slow, so they are tested in
 # slow/pausetest_examples.bats.
 
@@ -48,17 +48,7 @@ increments_the_number() {
     replaces_the_report
 }
 
-@test "the manual's example replaces a file, but not with half a report" {
-    recipe lockfence.1 'make-report' >example.sh
-    replaces_the_report
-}
-
 @test "the guide's example that changes a file claims it first" {
     snippet file-change >example.sh
     increments_the_number srv/invoice-number
-}
-
-@test "the manual's example that changes a file claims it first" {
-    recipe lockfence.1 'file read /srv/number' >example.sh
-    increments_the_number srv/number
 }

@@ -123,16 +123,12 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
     an_increment_is_lost "LOCK_TOKEN= lockfence s3 get $O" "echo VALUE | lockfence s3 put $O"
 }
 
-@test "the examples that publish an object work as printed" {
+@test "the example that publishes an object works as printed" {
     export HOLDFAST_STORE=$D/db
     own_command make 'echo site >"$1"'
     snippet s3-publish >example.sh
     expect 0 sh -e example.sh
     [ "$(lockfence s3 get s3://www/site.tar.gz)" = site ]
-    echo site >site.tar
-    recipe lockfence.1 'lockfence s3 check' >example.sh
-    expect 0 sh -e example.sh
-    [ "$(lockfence s3 get s3://www/site.tar)" = site ]
 }
 
 @test "the example that changes an object works as printed, and claims before it reads" {

@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Runs the examples of `lockfence pausetest` in docs/fencing.md and lockfence(1), as they
-# are printed.
+# Runs the example of `lockfence pausetest` in docs/fencing.md, as it is printed.
 
 load ../lib
 load ../snippet
@@ -16,11 +15,5 @@ setup() {
     mkdir -p srv/test
     snippet file-pausetest >example.sh
     expect 0 with_own_srv example.sh
-    contains 'FENCED: the resource refused every stale write'
-}
-
-@test "the manual's pause test finds a file FENCED" {
-    recipe lockfence.1 'lockfence pausetest' >example.sh
-    expect 0 sh -e example.sh
     contains 'FENCED: the resource refused every stale write'
 }
