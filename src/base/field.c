@@ -182,12 +182,12 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
                            ((const uint8_t *)record)[field->presence_offset]);
         enum hf_err err;
 
-        hf_assert(hf_field_is_sound(field));
         /* Skip an optional member that is zero. For a text only the first byte
          * counts, since anything may follow its NUL. */
         if (!is_present &&
             hf_is_zero(at, field->kind == HF_FIELD_TEXT ? 1 : field->size))
             continue;
+        hf_assert(hf_field_is_sound(field));
         hf_buf_add(to, before, 2);
         hf_buf_add_str(to, field->name);
         hf_buf_add(to, "\":", 2);

@@ -108,7 +108,8 @@ struct hf_field {
 
 /*
  * Return whether a row is valid: its size matches its kind, its name needs no
- * escapes, and an ENUM has names. The encoder and the decoder assert this.
+ * escapes, and an ENUM has names. The encoder and the decoder assert this
+ * for each member that they write or read.
  */
 bool hf_field_is_sound(const struct hf_field *field);
 

@@ -212,7 +212,9 @@ static const struct hf_field *find(const struct hf_field *fields,
 {
     const struct hf_field *field = fields;
 
-    while (field->name && strcmp(field->name, name) != 0)
+    /* The first letter rules out most rows without a call. */
+    while (field->name &&
+           (field->name[0] != name[0] || strcmp(field->name, name) != 0))
         field++;
     return field;
 }
@@ -235,6 +237,7 @@ static enum hf_err read_object(const struct hf_field *fields, json_t *root,
                                 "\"%.64s\": no such member", name);
         if (field->need == HF_FIELD_TRACKED)
             record[field->presence_offset] = true;
+        hf_assert(hf_field_is_sound(field));
         err = read_member(field, value, record + field->offset, error);
         if (err)
             return err;
@@ -253,8 +256,6 @@ enum hf_err hf_field_decode(const struct hf_field *fields, const char *text,
     json_t *root;
     enum hf_err err;
 
-    for (const struct hf_field *field = fields; field->name; field++)
-        hf_assert(hf_field_is_sound(field));
     zero(fields, record);
     if (size > HF_FIELD_BYTES_MAX)
         return hf_error_set(error, HF_ERR_USAGE,
