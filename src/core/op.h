@@ -187,6 +187,8 @@ struct hf_release {
     bool ends_run;
     /* The store cannot take the job's record, so it is left as it is. */
     bool skips_job;
+    /* The transaction puts the record of the job, with no unfinished run. */
+    bool leaves_job_idle;
 };
 
 /* A waiter to which a release passes the key. */

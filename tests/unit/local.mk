@@ -25,6 +25,7 @@ unit_programs = \
 	tests/unit/test_fence_rule \
 	tests/unit/test_field \
 	tests/unit/test_history \
+	tests/unit/test_job_index \
 	tests/unit/test_json \
 	tests/unit/test_key \
 	tests/unit/test_lease_file \
@@ -238,6 +239,8 @@ tests_unit_test_core_load_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a $(HF_API
 tests_unit_test_core_load_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_cron_review_SOURCES = tests/unit/test_cron_review.c tests/lib/load.c
 tests_unit_test_cron_review_LDADD = $(tests_unit_test_core_load_LDADD)
+tests_unit_test_job_index_SOURCES = tests/unit/test_job_index.c tests/lib/load.c
+tests_unit_test_job_index_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_key_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_map_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_wait_queues_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)

@@ -65,7 +65,8 @@ struct hf_due hf_job_entry_due(const struct hf_core *core,
 enum hf_err hf_job_entry_decode(const struct hf_job_entry *entry,
                                 struct hf_job *job)
 {
-    struct hf_record record = {.value = hf_bytes_of(entry->record)};
+    struct hf_record record = {.value = hf_bytes_of(entry->record),
+                               .changed = entry->changed};
     char path[HF_PATH_SIZE];
 
     hf_path_of(path, "job", entry->key);
@@ -114,9 +115,10 @@ struct hf_job_entry *hf_job_index_find(const struct hf_job_index *index,
     return find(index, key, &at);
 }
 
-/* Make an entry without a holder. This strips `job` of what the entry does not
- * keep. Returns NULL if out of memory. */
-static struct hf_job_entry *new_entry(struct hf_job *job)
+/* Make an entry without a holder. `text` is the encoding of `job`, or empty if
+ * the caller has none. This strips `job` of what the entry does not keep.
+ * Returns NULL if out of memory. */
+static struct hf_job_entry *new_entry(struct hf_job *job, struct hf_bytes text)
 {
     const struct hf_holder *last = &job->last.who;
     const struct hf_job_start *unfinished = &job->unfinished;
@@ -131,19 +133,21 @@ static struct hf_job_entry *new_entry(struct hf_job *job)
              last->identity, unfinished->host, unfinished->identity);
     snprintf(programs, sizeof(programs), "%s\n%s\n", last->program,
              unfinished->program);
-    job->counted = job->counted_before = (struct hf_job_start){.pid = 0};
-    job->output[0] = job->expected_by[0] = '\0';
-    if (hf_job_encode(job, &record))
-        return NULL;
+    if (!text.size || has_output || facts.is_damaged) {
+        job->output[0] = '\0';
+        if (hf_job_encode(job, &record))
+            return NULL;
+        text = hf_bytes_of(record.text);
+    }
     entry = calloc(1, sizeof(*entry) + strlen(job->last.key) + strlen(hosts) +
-                          strlen(programs) + record.size + 4);
+                          strlen(programs) + text.size + 4);
     if (entry) {
         char *room = entry->key;
 
         (void)hf_pack_text(&room, job->last.key);
         entry->hosts = hf_pack_text(&room, hosts);
         entry->programs = hf_pack_text(&room, programs);
-        entry->record = hf_pack_text(&room, record.text);
+        entry->record = memcpy(room, text.data, text.size);
         entry->facts = facts;
         entry->has_output = has_output;
         memcpy(entry->run_id, unfinished->run.id, HF_GRANT_ID_SIZE);
@@ -152,9 +156,10 @@ static struct hf_job_entry *new_entry(struct hf_job *job)
     return entry;
 }
 
-/* Add or replace the entry for `job`. Returns false if out of memory. */
+/* Add or replace the entry for `job`, with `text` as for new_entry. Returns
+ * false if out of memory. */
 static bool put_entry(struct hf_core *core, struct hf_job *job,
-                      uint64_t changed)
+                      struct hf_bytes text, uint64_t changed)
 {
     struct hf_job_index *index = &core->jobs;
     struct hf_job_entry *entry, *old;
@@ -162,7 +167,7 @@ static bool put_entry(struct hf_core *core, struct hf_job *job,
 
     if (!HF_ARRAY_RESERVE(index->entries, index->count, index->capacity))
         return false;
-    entry = new_entry(job);
+    entry = new_entry(job, text);
     if (!entry)
         return false;
     entry->changed = changed;
@@ -195,21 +200,27 @@ static bool put_job(struct hf_core *core, const struct hf_record *record)
     if (hf_job_decode(record, &job) == HF_ERR_NOMEM)
         return false;
     /* Holdfast has not written a record whose path has no valid key. */
-    return !job.last.key[0] || put_entry(core, &job, record->changed);
+    return !job.last.key[0] ||
+           put_entry(core, &job, record->value, record->changed);
 }
 
 /* Apply a change if it is that of a job. Returns false if out of memory. */
 static bool change_job(struct hf_core *core, const struct hf_change *change)
 {
     struct hf_job_index *index = &core->jobs;
+    const struct hf_job_entry *entry;
     char key[HF_KEY_SIZE];
     size_t at;
 
     if (!key_of(&change->record, HF_PATH_JOBS, key))
         return true;
+    entry = find(index, key, &at);
+    /* A page or a release may have been ahead of the watch. */
+    if (entry && entry->changed >= change->revision)
+        return true;
     if (!change->is_delete)
         return put_job(core, &change->record);
-    if (find(index, key, &at)) {
+    if (entry) {
         free(index->entries[at]);
         memmove(&index->entries[at], &index->entries[at + 1],
                 (--index->count - at) * sizeof(*index->entries));
@@ -254,13 +265,66 @@ bool hf_job_index_add_crontabs(struct hf_core *core,
         struct hf_job_facts *facts;
 
         memcpy(job.last.key, key, sizeof(job.last.key));
-        if (!hf_job_index_find(&core->jobs, key) && !put_entry(core, &job, 0))
+        if (!hf_job_index_find(&core->jobs, key) &&
+            !put_entry(core, &job, hf_bytes_of(""), 0))
             return false;
         facts = &core->jobs.entries[hf_job_index_seek(&core->jobs, key)]->facts;
         facts->listed_ms = facts->due.is_forgotten ? facts->due.since_ms
                                                    : list->jobs[i].since_ms;
     }
     return hf_cron_index_put(&core->jobs.cron, HF_PATH_CRON, &record) != NULL;
+}
+
+/* ---- grants and releases ------------------------------------------------- */
+
+/* Return whether the index follows the store and the epoch that are now in use.
+ * In others, the same revision may belong to a different record. */
+static bool is_following(const struct hf_core *core)
+{
+    const struct hf_job_index *index = &core->jobs;
+
+    return core->options.in_arbiter && index->is_loaded && index->loader &&
+           core->seal.known && !core->seal.sealed &&
+           index->epoch == core->seal.epoch &&
+           !memcmp(&index->identity, &core->seal.identity,
+                   sizeof(index->identity));
+}
+
+bool hf_job_index_recall(struct hf_op *op, const char *key)
+{
+    const struct hf_job_entry *entry = hf_job_index_find(&op->core->jobs, key);
+    struct hf_record record = {.key = hf_bytes_of(op->paths.job)};
+
+    if (!is_following(op->core) || (entry && entry->has_output))
+        return false;
+    if (entry) {
+        record.value = hf_bytes_of(entry->record);
+        record.changed = entry->changed;
+    }
+    /* Without room the record is not put, so no condition would check that it
+     * is really absent. */
+    if (hf_job_remember(op, entry ? &record : NULL) || hf_job_has_no_room(op)) {
+        hf_job_forget(op);
+        return false;
+    }
+    op->job.is_from_index = true;
+    return true;
+}
+
+void hf_job_index_put_written(struct hf_op *op)
+{
+    uint64_t revision = op->txn.send.store.revision;
+    const struct hf_change put = {
+        .revision = revision,
+        .record = {.key = hf_bytes_of(op->paths.job),
+                   .value = {op->job.value.text, op->job.value.size},
+                   .changed = revision},
+    };
+
+    /* If the watch is further, it may have deleted the record again. If memory
+     * runs out, the watch still brings the change. */
+    if (is_following(op->core) && revision > op->core->jobs.revision)
+        (void)change_job(op->core, &put);
 }
 
 /* ---- shared runs --------------------------------------------------------- */
@@ -301,7 +365,7 @@ static bool lose_share(struct hf_core *core, const struct hf_lost_share *lost)
     if (!hf_lost_share_apply(lost, &job, entry->changed))
         return true;
     memcpy(job.last.key, lost->key, sizeof(job.last.key));
-    return put_entry(core, &job, entry->changed);
+    return put_entry(core, &job, hf_bytes_of(""), entry->changed);
 }
 
 /* Apply a change if a share has ended with its lease. Returns false if out of

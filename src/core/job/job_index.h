@@ -2,7 +2,8 @@
 /*
  * The index of jobs: a copy in memory of their records, and of whether their
  * keys are held. With it, JOB_LIST counts and searches any number of jobs
- * without reading them from the store.
+ * without reading them from the store. A grant and a release also start from
+ * it, to save a read.
  *
  * An internal operation, the *loader*, fills the index page by page. In an
  * arbiter it then watches the store, and keeps the index up to date. Private to
@@ -34,7 +35,7 @@ struct hf_job_entry {
      * their programs. Each is followed by a newline. */
     const char *hosts;
     const char *programs;
-    /* The encoded record, without the members that describe no state. */
+    /* The encoded record, without its output. */
     const char *record;
     char key[];
 };
@@ -86,6 +87,20 @@ bool hf_job_index_require(struct hf_op *op, const struct hf_index_wait *wait);
  * Returns false if out of memory. */
 bool hf_job_index_add_crontabs(struct hf_core *core,
                                const struct hf_cron_list *list);
+
+/*
+ * Remember in op->job what the index has for `key`, with `is_from_index` set.
+ * op->paths must be those of `key`. Returns false if the record has to be read
+ * from the store instead.
+ */
+bool hf_job_index_recall(struct hf_op *op, const char *key);
+
+/*
+ * Give the index the record that `op` has just committed at op->paths.job, so
+ * that the next run need not wait for the watch. The record must have no
+ * unfinished run, which would seem to be lost until the watch brings its hold.
+ */
+void hf_job_index_put_written(struct hf_op *op);
 
 /* Return the entry of `key`, or NULL. */
 struct hf_job_entry *hf_job_index_find(const struct hf_job_index *index,

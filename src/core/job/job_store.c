@@ -8,6 +8,7 @@
 #include "api/fields.h"
 #include "core/op.h"
 
+#define NEW_OUTCOME "new_outcome"
 #define FIELD(name, member, kind)                                              \
     HF_FIELD_AS(name, struct hf_job, member, kind, OPTIONAL)
 #define START(prefix, member)                                                  \
@@ -46,7 +47,7 @@ static const struct hf_field fields[] = {
     FIELD("held_ms", last.age_ms, I64),
     FIELD("ran_ms", last.result.ran_ms, I64),
     FIELD("waited_ms", last.result.waited_ms, I64),
-    FIELD("new_outcome", has_new_outcome, BOOL),
+    FIELD(NEW_OUTCOME, has_new_outcome, BOOL),
     FIELD("failures", failures, U32),
     FIELD("recovered_ms", recovery.at_ms, I64),
     FIELD("failed_cause", recovery.cause.text, TEXT),
@@ -114,12 +115,24 @@ enum hf_err hf_job_decode(const struct hf_record *record, struct hf_job *job)
     return err;
 }
 
+bool hf_job_may_have_new_outcome(const struct hf_record *record)
+{
+    return record->value.size && memmem(record->value.data, record->value.size,
+                                        NEW_OUTCOME, strlen(NEW_OUTCOME));
+}
+
+void hf_job_forget(struct hf_op *op)
+{
+    free(op->job.stored);
+    op->job = (struct hf_stored_job){.value = op->job.value};
+}
+
 enum hf_err hf_job_remember(struct hf_op *op, const struct hf_record *record)
 {
     struct hf_stored_job *state = &op->job;
     enum hf_err err = HF_ERR_OK;
 
-    free(state->stored);
+    hf_job_forget(op);
     state->stored = record ? malloc(sizeof(*state->stored)) : NULL;
     if (record)
         err =

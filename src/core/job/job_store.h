@@ -20,6 +20,9 @@ struct hf_op;
  * record, it assumes that there is none. */
 struct hf_stored_job {
     bool is_read;
+    /* It is from the index of jobs, and may be out of date. So it may only be
+     * used for a write with hf_job_guard, and never for an answer. */
+    bool is_from_index;
     /* The record cannot be parsed. A write replaces it. */
     bool is_damaged;
     uint64_t revision;     /* of the record's last change; 0 if it is absent */
@@ -34,6 +37,10 @@ struct hf_stored_job {
  */
 enum hf_err hf_job_decode(const struct hf_record *record, struct hf_job *job);
 
+/* Return false if the record certainly lacks `has_new_outcome`. This is much
+ * faster than decoding it. */
+bool hf_job_may_have_new_outcome(const struct hf_record *record);
+
 /* Encode a record, replacing *to. Errors: NOMEM. */
 enum hf_err hf_job_encode(const struct hf_job *job, struct hf_value *to);
 
@@ -42,6 +49,9 @@ enum hf_err hf_job_encode(const struct hf_job *job, struct hf_value *to);
  * none. Errors: NOMEM; the record then counts as not read.
  */
 enum hf_err hf_job_remember(struct hf_op *op, const struct hf_record *record);
+
+/* Forget the remembered record, so that it counts as not read. */
+void hf_job_forget(struct hf_op *op);
 
 /* Get a copy of the remembered record, for the caller to change. */
 void hf_job_get(const struct hf_op *op, struct hf_job *job);

@@ -366,6 +366,23 @@ static bool may_try_at_once(const struct hf_op *op)
            !op->u.acquire.quota.space && !hf_is_frozen(op);
 }
 
+/*
+ * Take the job's record from the index instead of reading it, and return true,
+ * if that copy allows the grant. The try checks that the copy was current.
+ * Nothing would check a refusal, or a shared grant that leaves the record
+ * alone. Where a conflict is cheap, so is the read.
+ */
+static bool use_indexed_job(struct hf_op *op)
+{
+    if (op->core->options.traits.cheap_conflict ||
+        op->u.acquire.mode == HF_SHARED ||
+        !hf_job_index_recall(op, op->request->key))
+        return false;
+    if (hf_acquire_job_refuses(op))
+        hf_job_forget(op);
+    return op->job.is_read;
+}
+
 void hf_acquire_next_step(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -392,7 +409,8 @@ void hf_acquire_next_step(struct hf_op *op)
     } else if (!may_try_at_once(op)) {
         acquire->skips_reads = false;
         read_first(op);
-    } else if (hf_acquire_is_job(op) && !op->job.is_read) {
+    } else if (hf_acquire_is_job(op) && !op->job.is_read &&
+               !use_indexed_job(op)) {
         read_job(op);
     } else {
         acquire->skips_reads = !op->core->options.traits.cheap_conflict;
@@ -1007,6 +1025,9 @@ static bool is_put_rejected(const struct hf_op *op)
 static void acquire_answer(struct hf_op *op, struct hf_send *send)
 {
     (void)send;
+    /* The copy from the index serves for one try only. */
+    if (op->job.is_from_index)
+        hf_job_forget(op);
     if (op->request && is_put_rejected(op))
         op->request->out.acquire.possible_writes--;
     switch ((enum hf_acquire_state)op->state) {

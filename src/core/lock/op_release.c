@@ -98,7 +98,8 @@ static void remember_job(struct hf_op *op, const struct hf_record *record)
  * No release may fail because others keep writing the record. While our hold
  * exists they cannot change what it says about periods. So in the end we
  * overwrite what they have written since our last read. Shared holders do so
- * from the start, because many of them may end at once.
+ * from the start, because many of them may end at once. A copy from the index
+ * is always checked, because it may be older than our hold.
  */
 static bool put_job(struct hf_op *op, const struct hf_holder *next)
 {
@@ -108,6 +109,7 @@ static bool put_job(struct hf_op *op, const struct hf_holder *next)
     struct hf_job job;
 
     hf_value_clear(&op->job.value);
+    op->u.release.leaves_job_idle = false;
     if (!grants && !ends)
         return true;
     hf_job_get(op, &job);
@@ -117,8 +119,10 @@ static bool put_job(struct hf_op *op, const struct hf_holder *next)
         hf_job_end(&job, &release->run, op->core->wall.ns / 1000000);
     if (grants)
         hf_job_grant(&job, next);
-    if (grants || (release->hold.mode == HF_EXCLUSIVE &&
-                   release->retries < RETRIES_MAX / 2))
+    op->u.release.leaves_job_idle = !job.unfinished.run.started_ms;
+    if (grants || op->job.is_from_index ||
+        (release->hold.mode == HF_EXCLUSIVE &&
+         release->retries < RETRIES_MAX / 2))
         hf_job_guard(op);
     op->txn.send.store.is_durable =
         (ends && hf_job_needs_sync(&release->run.who.run)) ||
@@ -352,7 +356,8 @@ static bool use_cached_hold(struct hf_op *op)
     set_holder(op, &who);
     if (grant->job.text)
         remember_written_job(op, &grant->job, my_revision(op));
-    else if (release->ends_run)
+    else if (release->ends_run && (release->hold.mode == HF_SHARED ||
+                                   !hf_job_index_recall(op, release->hold.key)))
         return false;
     release->skips_reads = true;
     release->has_no_session_record = !grant->has_session_record;
@@ -547,6 +552,10 @@ static void handle_deleted(struct hf_op *op)
         pass_on_shared(op);
         return;
     }
+    /* A late answer from an earlier epoch has a revision of that epoch. */
+    if (release->leaves_job_idle && op->job.value.text &&
+        hf_token_epoch(release->hold.token) == op->core->seal.epoch)
+        hf_job_index_put_written(op);
     start_sweep(op);
     released(op);
 }

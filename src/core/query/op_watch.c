@@ -437,8 +437,11 @@ static bool decode_abandonment(struct seen *seen)
 static enum hf_err decode_result(struct hf_core *core, struct seen *seen)
 {
     struct hf_job job;
-    enum hf_err err = hf_job_decode(&seen->change->record, &job);
+    enum hf_err err;
 
+    if (!hf_job_may_have_new_outcome(&seen->change->record))
+        return HF_ERR_OK;
+    err = hf_job_decode(&seen->change->record, &job);
     if (!job.has_new_outcome)
         return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
     seen->is_result = true;
