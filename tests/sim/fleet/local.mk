@@ -18,7 +18,8 @@ tests_sim_fleet_simulate_DEPENDENCIES = $(FLEET_OBJS) $(FLEET_LIBS)
 tests_sim_fleet_simulate_LDADD = $(tests_sim_fleet_simulate_DEPENDENCIES) \
 	$(JEMALLOC_LIBS) $(ETCD_LIBS) $(SQLITE_LIBS) $(YAML_LIBS) $(JANSSON_LIBS)
 tests_sim_fleet_simulate_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=hf_json_parse,--wrap=hf_core_step,--wrap=hf_service_submit_direct
+	-Wl,--wrap=hf_json_parse,--wrap=hf_core_step,--wrap=hf_service_submit_direct \
+	-Wl,--wrap=hf_op_wake_at
 SUITES += fleet
 suite_fleet = tests/sim/fleet/check
 needs_fleet = tests/sim/fleet/simulate
