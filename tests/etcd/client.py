@@ -49,9 +49,9 @@ class Client:
         self.send_acquire(key, **members)
         return self.receive(201)
 
-    def send_release(self, key, hold):
+    def send_release(self, key, hold, query=""):
         self.send("DELETE", f"locks/{key}?token={hold['token']}"
-                            f"&session={hold['session']}&last=true")
+                            f"&session={hold['session']}&last=true{query}")
 
     def release(self, key, hold):
         self.send_release(key, hold)

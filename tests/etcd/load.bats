@@ -14,15 +14,16 @@ serve() {
     first_epoch
 }
 
-# costs SCENE COMMITS [PUTS [RANGES [CALLS]]]: run the workload SCENE of tests/etcd/crowd.
-# It must cause at most these numbers of commits, puts, range reads and calls in etcd.
+# costs SCENE COMMITS [PUTS [RANGES [CALLS [BYTES]]]]: run the workload SCENE of tests/etcd/crowd.
+# It must cause at most these numbers of commits, puts, range reads and calls in etcd, and put
+# at most BYTES of keys and values. Each condition counts as a range read.
 costs() {
     [ -n "$arbiter_pid" ] || { etcd_cluster one 1 --unsafe-no-fsync; serve; }
     "$HF_SRC/tests/etcd/crowd" "$socket" "$arbiter_pid" "$etcd_urls" "$@"
 }
 
-@test "a job of lockrun costs two commits, four puts, 15 ranges and three round trips" {
-    costs lockrun 2 4 15 3
+@test "a job of lockrun costs two commits, four puts, 13 ranges and two round trips" {
+    costs lockrun 2 4 13 2
 }
 
 @test "a job costs no more if it has run before and three arbiters keep trails" {
@@ -33,11 +34,25 @@ costs() {
             --listen="unix:$D/$name.socket" --classes="$D/classes"
     done
     serve
-    costs lockrun_again 2 4 15 3
+    costs lockrun_again 2 4 13 2
 }
 
 @test "64 jobs at once cost a tenth of a commit each, at most, and share a condition" {
     costs jobs 6 128 $((64 * 9 + 12))
+}
+
+@test "a run in a new period needs no read, and its duplicate nothing but one read" {
+    costs next_period 2 4 13 2 2200
+    costs duplicate 0 0 2 1 0
+}
+
+@test "a library's lock costs two round trips, and neither reads nor writes a job's record" {
+    costs library_lock 2 2 11 2 360
+}
+
+@test "under load, a release with an outcome needs no read of its own" {
+    local locks=320
+    costs outcomes 30 $((locks * 3)) $((locks * 9 + 60)) 30 $((locks * 670))
 }
 
 @test "32 contenders for one key cost 34 commits" {
