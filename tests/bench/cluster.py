@@ -13,6 +13,7 @@ import subprocess
 import time
 
 from client import Client, commits, metric
+from figures import ms, process_cpu, spread
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--rounds", type=int, default=5)
@@ -34,16 +35,6 @@ rounds, few = range(args.rounds), max(args.size // 10, 1)
 
 def head(title, *columns):
     print(f"\n{title}\n\n|", " | ".join(columns), "|\n" + "| --- " * len(columns) + "|")
-
-
-def spread(values):
-    def show(value):
-        return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
-
-    if any(map(math.isnan, values)):
-        return "**failed**"
-    text = show(statistics.median(values))
-    return text if len(values) == 1 else f"{text} [{show(min(values))}, {show(max(values))}]"
 
 
 def row(what, ours, theirs=None, most=None, least=None):
@@ -74,12 +65,6 @@ def interleaved(measure, subjects):
     return {subject: values[1:] for subject, values in results.items()}
 
 
-def ms(function, *arguments, **members):
-    start = time.monotonic()
-    function(*arguments, **members)
-    return 1000 * (time.monotonic() - start)
-
-
 def p99(measure):
     return [sorted(measure() for _ in range(few))[few * 99 // 100] for _ in rounds]
 
@@ -89,8 +74,7 @@ def etcd_cpu():
 
 
 def arbiter_cpu():
-    with open(f"/proc/{args.pids[3]}/schedstat") as file:
-        return int(file.read().split()[0]) / 1e9
+    return process_cpu(args.pids[3])
 
 
 def cycles(clients, grants, *options):

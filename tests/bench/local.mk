@@ -9,7 +9,9 @@ EXTRA_PROGRAMS += tests/bench/core
 tests_bench_core_SOURCES = tests/bench/core.c tests/lib/load.c tests/lib/load.h
 tests_bench_core_LDADD = src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) $(JANSSON_LIBS)
 # Arbiters compared with raw etcd, etcdctl lock and flock: `./dev bench cluster`.
-EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
+EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py tests/bench/figures.py
+# The working tree compared with another commit: `./dev bench compare COMMIT`.
+EXTRA_DIST += tests/bench/compare tests/bench/compare.py tests/bench/build-commit
 # Very many sessions: `./dev bench scale`.
 EXTRA_DIST += tests/bench/scale tests/bench/scale.bash tests/bench/load tests/bench/plot.py
 CLEANFILES += tests/bench/load-generator latency.svg
