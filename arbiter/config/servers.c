@@ -20,12 +20,12 @@ void servers_print(const char *names, const char *prefix, unsigned int port,
     }
 }
 
-/* Does the setting "store" have a member at each host of `addresses`? With
+/* Does `store` have a member at each host of `addresses`? With
  * `is_exact`, it must have no others. */
-static bool has_members(const struct arbiter_options *options,
-                        const char *addresses, bool is_exact)
+static bool has_members(const char *store, const char *addresses, bool is_exact)
 {
-    const char *members = arbiter_cluster(options);
+    const char *members =
+        hf_begins_with(store, "etcd:") ? store + strlen("etcd:") : NULL;
     struct hf_buf urls = HF_BUF_INIT(ARBITER_LIST_MAX);
     bool has_them;
 
@@ -37,18 +37,34 @@ static bool has_members(const struct arbiter_options *options,
     return has_them;
 }
 
+static const char *store_at(const struct arbiter_options *options, int index)
+{
+    return index ? options->stores[index] : options->store;
+}
+
+int servers_own_cluster(const struct arbiter_options *options)
+{
+    for (int i = 0; i < HF_CLUSTERS_MAX && store_at(options, i); i++) {
+        if (options->address &&
+            has_members(store_at(options, i), options->address, false))
+            return i;
+    }
+    return -1;
+}
+
 bool servers_are_followed(const struct arbiter_options *options)
 {
-    return options->address && !options->stores[1] &&
-           has_members(options, options->address, false);
+    return servers_own_cluster(options) >= 0;
 }
 
 bool servers_are_fixed(const struct arbiter_options *options)
 {
+    int own = servers_own_cluster(options);
+
     return options->arbiters &&
-           (!servers_are_followed(options) ||
+           (own < 0 ||
             hf_word_index(options->arbiters, ",", options->address) < 0 ||
-            !has_members(options, options->arbiters, true));
+            !has_members(store_at(options, own), options->arbiters, true));
 }
 
 static const char *path_of(const struct arbiter_options *options,

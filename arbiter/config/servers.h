@@ -16,8 +16,10 @@ enum { ARBITER_LIST_MAX = 4096 }; /* bytes in a list of addresses */
 /* Append the list `names`, with `prefix` before each name and :`port` after. */
 void servers_print(const char *names, const char *prefix, unsigned int port,
                    struct hf_buf *to);
-/* Can these settings be a server's? They are if they have an `address`, and a
- * single etcd cluster with a member at that address's host. */
+/* Return the index of the etcd cluster that has a member at the host of the
+ * setting `address`, or -1. Without a shard map, the store has the index 0. */
+int servers_own_cluster(const struct arbiter_options *options);
+/* Can these settings be a server's? They are if they have such a cluster. */
 bool servers_are_followed(const struct arbiter_options *options);
 /* Has the operator fixed the addresses that hosts get? The setting "arbiters"
  * does that, unless it only repeats the hosts of the setting "store". */

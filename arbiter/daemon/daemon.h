@@ -32,7 +32,7 @@ struct daemon {
     size_t store_count;
 
     /* The state of membership.h. */
-    bool follows_members;
+    int own_cluster;                 /* see servers_own_cluster */
     char servers[ARBITER_LIST_MAX];  /* their names, or "" if unknown */
     char arbiters[ARBITER_LIST_MAX]; /* the addresses to announce, or "" */
 

@@ -13,9 +13,15 @@
 #include "store/etcd/net/connection.h"
 #include "store/etcd/net/open.h"
 
+static struct hf_store *own_store(const struct daemon *daemon)
+{
+    return daemon->stores[daemon->own_cluster < 0 ? 0 : daemon->own_cluster]
+        .store;
+}
+
 static struct hf_store *etcd_of(const struct daemon *daemon)
 {
-    return hf_batch_inner(daemon->stores[0].store);
+    return hf_batch_inner(own_store(daemon));
 }
 
 const char *membership_store(const struct arbiter_options *options,
@@ -110,7 +116,7 @@ enum hf_err membership_start(struct daemon *daemon, struct hf_error *error)
 
     if (peers_new(options->arbiters, options->address, &daemon->peers, error))
         return error->code;
-    daemon->follows_members = servers_are_followed(options);
+    daemon->own_cluster = servers_own_cluster(options);
     /* Fixed addresses that lack our own are those of a proxy. A client that has
      * come to us directly was meant to avoid that proxy. */
     if (servers_are_fixed(options) && options->address &&
@@ -126,7 +132,7 @@ enum hf_err membership_start(struct daemon *daemon, struct hf_error *error)
 void membership_follow(struct daemon *daemon)
 {
     const char *names =
-        daemon->follows_members ? hf_etcd_servers(etcd_of(daemon)) : "";
+        daemon->own_cluster >= 0 ? hf_etcd_servers(etcd_of(daemon)) : "";
     int errnum;
 
     if (!*names || strcmp(names, daemon->servers) == 0)
@@ -143,7 +149,7 @@ void membership_follow(struct daemon *daemon)
 /* An arbiter that has no contact with etcd may have an old list. */
 static bool is_in_service(const struct daemon *daemon)
 {
-    const struct hf_store_traits *traits = &daemon->stores[0].store->traits;
+    const struct hf_store_traits *traits = &own_store(daemon)->traits;
 
     return !daemon->is_on_etcd || (traits->is_connected(traits->context) &&
                                    !traits->checks->failed[0]);

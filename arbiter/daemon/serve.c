@@ -80,7 +80,8 @@ static enum hf_err add_shards(struct daemon *daemon, struct hf_error *error)
 
         if (hf_map_next(&names, name, HF_CLUSTER_NAME_SIZE))
             own.store = daemon->options->stores[daemon->store_count];
-        own.store = membership_store(&own, &saved);
+        if ((int)daemon->store_count == servers_own_cluster(daemon->options))
+            own.store = membership_store(&own, &saved);
         err = add_shard(daemon, &own, error);
         hf_buf_clear(&saved);
         if (err)
@@ -147,6 +148,7 @@ static enum hf_err start_daemon(struct daemon *daemon, struct hf_error *error)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot create an eventfd");
     if (arbiter_store_check_unchanged(options, error) ||
+        arbiter_store_name_state(options, error) ||
         arbiter_policy_files(options, &files, error) ||
         arbiter_node_new(&daemon->platform, options, daemon->is_on_etcd, &files,
                          &daemon->node, error) ||

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "arbiter/config/paths.h"
+#include "arbiter/config/servers.h"
 #include "arbiter/log/log.h"
 #include "base/file.h"
 #include "base/fnv.h"
@@ -63,6 +64,64 @@ static bool is_state_in_use(const struct arbiter_options *options,
 }
 
 /*
+ * Return whether the arbiter has a shard map, but a state file from the time
+ * without one. If so, `cluster` gets the present name of that file's cluster:
+ * this server's own, or else the only one of the coord tier. The etcd store
+ * notices if that is wrong, as it does after a change of the setting "store".
+ */
+static bool has_unnamed_state(const struct arbiter_options *options,
+                              char cluster[HF_CLUSTER_NAME_SIZE])
+{
+    const char *names = options->shards.clusters;
+    const char *coord = options->shards.map.coord;
+    int own = servers_own_cluster(options);
+    char path[PATH_MAX];
+
+    if (!*names || !options->etcd_state || (own < 0 && strchr(coord, ',')))
+        return false;
+    for (int i = 0; *names; i++) {
+        char name[HF_CLUSTER_NAME_SIZE];
+
+        (void)hf_map_next(&names, name, sizeof(name));
+        snprintf(path, sizeof(path), "%s/etcd-%s.json", options->etcd_state,
+                 name);
+        if (access(path, F_OK) == 0)
+            return false;
+        if (own < 0 ? strcmp(name, coord) == 0 : i == own)
+            memcpy(cluster, name, sizeof(name));
+    }
+    snprintf(path, sizeof(path), "%s/etcd.json", options->etcd_state);
+    return access(path, F_OK) == 0;
+}
+
+enum hf_err arbiter_store_name_state(const struct arbiter_options *options,
+                                     struct hf_error *error)
+{
+    /* The state file is last, so that the next start continues after a crash.
+     */
+    static const char *const endings[] = {"trail-wal", "trail-shm", "trail",
+                                          "json"};
+    char cluster[HF_CLUSTER_NAME_SIZE] = "";
+
+    if (!has_unnamed_state(options, cluster))
+        return HF_ERR_OK;
+    for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]); i++) {
+        char from[PATH_MAX], to[PATH_MAX];
+
+        snprintf(from, sizeof(from), "%s/etcd.%s", options->etcd_state,
+                 endings[i]);
+        snprintf(to, sizeof(to), "%s/etcd-%s.%s", options->etcd_state, cluster,
+                 endings[i]);
+        if (rename(from, to) != 0 && errno != ENOENT)
+            return hf_error_set_errno(error, HF_ERR_CONFIG, errno,
+                                      "cannot rename %s", from);
+    }
+    arbiter_log(ARBITER_NOTICE,
+                "the state and the trail are now those of cluster %s", cluster);
+    return HF_ERR_OK;
+}
+
+/*
  * An arbiter keeps one state file for each etcd cluster that it has served.
  * Fail with CONFIG if `folder` has such files, but none of them is for a
  * cluster in the settings. If at least one file matches, the other files are
@@ -98,8 +157,9 @@ static enum hf_err check_state_files(const struct arbiter_options *options,
         "the change is intended, %sremove %s/%s",
         arbiter_cluster(options) ? "only other clusters"
                                  : "a database of its own",
-        arbiter_cluster(options) ? "rename (see arbiter(8)) or " : "", folder,
-        former);
+        arbiter_cluster(options) ? "see \"Several clusters\" in arbiter(8), or "
+                                 : "",
+        folder, former);
 }
 
 /* Write the path of the state file that names the arbiter's own database.
@@ -158,9 +218,10 @@ static enum hf_err check_same_database(const struct arbiter_options *options,
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
                                           struct hf_error *error)
 {
+    char cluster[HF_CLUSTER_NAME_SIZE];
     char database[PATH_MAX];
 
-    if (options->etcd_state &&
+    if (options->etcd_state && !has_unnamed_state(options, cluster) &&
         check_state_files(options, options->etcd_state, error))
         return error->code;
     if (arbiter_cluster(options))

@@ -23,6 +23,10 @@
  */
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
                                           struct hf_error *error);
+/* If the arbiter has got its first shard map, rename its state file and its
+ * trail after the cluster that it has served so far. Error: CONFIG. */
+enum hf_err arbiter_store_name_state(const struct arbiter_options *options,
+                                     struct hf_error *error);
 /* Open the store that `options` name. `ttl_max_ms` is the longest TTL that a
  * job may have; see struct hf_owner_options. Errors: CONFIG, and those of
  * hf_owner_open and hf_etcd_open. */
