@@ -170,7 +170,8 @@ struct shard *route_request(struct shard_list *shards,
     if (of_session)
         return of_session;
     if (request->session.id[0] || route_is_merged(request) ||
-        !by_key(shards, shard + 1, request))
+        (kind != HF_REQUEST_EPOCH_ADVANCE &&
+         !by_key(shards, shard + 1, request)))
         return shard;
     (void)hf_error_set(error, HF_ERR_USAGE,
                        "this concerns several clusters (%s); %s",

@@ -17,6 +17,7 @@
 #include "client/open.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/blob.h"
+#include "cmd/lockctl/main.h"
 
 #define DEFAULT_FILE "/etc/holdfast/clusters.yaml"
 #define SERVER_DATA "/var/lib/holdfast-etcd"
@@ -307,6 +308,33 @@ enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
     return read_entry(config, entry, error);
 }
 
+int cluster_config_for_each(struct lockctl *ctl, cluster_command *command)
+{
+    struct hf_yaml yaml = {.root = NULL};
+    struct hf_error ignored;
+    int status = 0;
+
+    /* The command itself reports what is wrong with the file. */
+    if (ctl->options.cluster || parse_file(&yaml, &ignored) ||
+        yaml.root->kind != HF_YAML_MAP || yaml.root->count < 2) {
+        hf_yaml_clear(&yaml);
+        return command(ctl, true);
+    }
+    for (const struct hf_yaml_node *at = yaml.root->first; at; at = at->next) {
+        int result;
+
+        ctl->options.cluster = at->name;
+        result = command(ctl, !at->next && !status);
+        if (result) {
+            lockctl_note("this has failed for cluster %s", at->name);
+            status = result;
+        }
+    }
+    ctl->options.cluster = NULL;
+    hf_yaml_clear(&yaml);
+    return status;
+}
+
 const struct cluster_config_member *
 cluster_config_member(const struct cluster_config *config, const char *name)
 {
@@ -416,6 +444,24 @@ enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
     return error->code;
 }
 
+/* An arbiter with a shard map needs the name of the cluster, and any other
+ * refuses it. */
+static enum hf_err call_cluster(const struct cluster_config *config,
+                                struct lockctl *ctl, struct hf_request *request,
+                                struct hf_error *error)
+{
+    enum hf_err err;
+
+    ctl->options.cluster = config->name;
+    err = lockctl_call(ctl, request, error);
+    if (err != HF_ERR_USAGE)
+        return err;
+    hf_request_clear(request);
+    request->cluster[0] = '\0';
+    ctl->options.cluster = NULL;
+    return lockctl_call(ctl, request, error);
+}
+
 enum hf_err cluster_config_epoch(const struct cluster_config *config,
                                  struct lockctl *ctl,
                                  struct hf_epoch_info *info,
@@ -432,7 +478,7 @@ enum hf_err cluster_config_epoch(const struct cluster_config *config,
                             "with --store=unix:PATH");
     err = lockctl_open(ctl, true, error);
     if (!err)
-        err = lockctl_call(ctl, &show, error);
+        err = call_cluster(config, ctl, &show, error);
     *info = show.out.epoch;
     hf_request_clear(&show);
     if (!err && (!info->checks.members ||

@@ -82,6 +82,12 @@ bool cluster_config_file_exists(void);
  */
 enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
                                 struct hf_error *error);
+/* A command for the cluster ctl->options.cluster, which returns an exit status.
+ * `completes` says that it has succeeded for all the other clusters. */
+typedef int cluster_command(struct lockctl *ctl, bool completes);
+/* Runs `command` for the cluster of --cluster, or else for each entry of
+ * clusters.yaml, even after a failure. Returns 0, or the last other status. */
+int cluster_config_for_each(struct lockctl *ctl, cluster_command *command);
 /*
  * Makes the `count` names, 1 to CLUSTER_MEMBERS_MAX, the only members. If
  * `server` is set, any host name is allowed; otherwise each must be a member
@@ -112,8 +118,9 @@ enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
                                    const char *const *words,
                                    struct hf_error *error);
 /*
- * Asks the arbiter for the cluster's epoch, on a new connection. Errors: CONFIG
- * if the store is not an arbiter of this etcd cluster; those of lockctl_call.
+ * Asks the arbiter for the cluster's epoch, on a new connection. Later calls of
+ * `ctl` go to that cluster too, and need `config` to exist. Errors: CONFIG if
+ * the store is not an arbiter of this etcd cluster; those of lockctl_call.
  */
 enum hf_err cluster_config_epoch(const struct cluster_config *config,
                                  struct lockctl *ctl,

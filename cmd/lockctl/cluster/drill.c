@@ -388,13 +388,14 @@ static enum hf_err write_report(const struct drill *drill, const char *result,
     return HF_ERR_OK;
 }
 
-int lockctl_cluster_drill(struct lockctl *ctl)
+static int drill_one(struct lockctl *ctl, bool completes)
 {
     struct drill drill = {.ctl = ctl, .at = ctl->sys.wall(&ctl->sys)};
     struct hf_error failure = {.code = HF_ERR_OK};
     struct hf_error error;
     int status = 0;
 
+    (void)completes;
     /* Overwrite the previous report first, so that a drill that is killed does
      * not leave an old "passed" behind. */
     if (ctl->options.report && write_report(&drill, "unfinished", NULL, &error))
@@ -410,4 +411,12 @@ int lockctl_cluster_drill(struct lockctl *ctl)
     scratch_clear(&drill.scratch);
     cluster_config_clear(&drill.config);
     return status;
+}
+
+int lockctl_cluster_drill(struct lockctl *ctl)
+{
+    /* Each of these is about a single cluster. */
+    if (ctl->opts.operand_count || ctl->options.snapshot || ctl->options.report)
+        return drill_one(ctl, true);
+    return cluster_config_for_each(ctl, drill_one);
 }

@@ -674,6 +674,11 @@ int lockctl_cluster_init(struct lockctl *ctl)
         return lockctl_failf(
             HF_ERR_USAGE, "the name of a cluster has 1 to 63 letters, digits, "
                           "dots, hyphens and underscores");
+    if (ctl->options.cluster && strcmp(ctl->options.cluster, name) != 0)
+        return lockctl_failf(
+            HF_ERR_USAGE,
+            "cluster %s cannot get the name %s; use its name in the shard map",
+            ctl->options.cluster, name);
     ctl->options.why = "cluster init";
     return run(ctl, name);
 }

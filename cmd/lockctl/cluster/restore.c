@@ -18,6 +18,9 @@
 #include "base/file.h"
 #include "base/hex.h"
 #include "cli/phrase.h"
+#include "client/call.h"
+#include "client/open.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/left_out.h"
@@ -471,12 +474,38 @@ static enum hf_err consider_backups(struct command *command,
         newer.name, newer.server, own->name, own->name);
 }
 
+/* Requires --cluster if the arbiter divides the keys among several clusters.
+ * The arbiter says so at once. Any other answer would need etcd, which is down,
+ * so we do not wait for it. */
+static enum hf_err check_cluster_is_chosen(struct lockctl *ctl,
+                                           struct hf_error *error)
+{
+    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
+                              .in.epoch_show.skip_leases = true};
+    struct hf_sys *sys = &ctl->sys;
+    enum hf_err err = HF_ERR_OK;
+
+    if (ctl->options.cluster || !hf_store_is_remote(sys, ctl->options.store) ||
+        lockctl_open(ctl, true, error))
+        return HF_ERR_OK;
+    hf_call_begin(sys, ctl->transport, &show);
+    if (!hf_call_wait(sys, ctl->transport, &show,
+                      hf_time_add(sys->steady(sys), hf_span_ms(500))))
+        hf_call_cancel(sys, ctl->transport, &show);
+    else if (show.answer == HF_ANSWER_FAILED && show.error.code == HF_ERR_USAGE)
+        err = hf_error_set(error, HF_ERR_USAGE, "%s", show.error.text);
+    hf_request_clear(&show);
+    lockctl_close(ctl);
+    return err;
+}
+
 /* Fetches the snapshot, and performs all checks that change nothing. */
 static enum hf_err prepare(struct command *command, struct hf_error *error)
 {
     const struct lockctl_options *options = &command->restore.ctl->options;
 
     if (cluster_config_read(&command->config, options->cluster, error) ||
+        check_cluster_is_chosen(command->restore.ctl, error) ||
         scratch_init(&command->scratch, error) ||
         snapshot_fetch(&command->snapshot, &command->config, options->snapshot,
                        &command->scratch, error) ||

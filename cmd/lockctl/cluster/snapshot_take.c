@@ -229,6 +229,7 @@ struct command {
     struct witnesses witnesses;
     struct snapshot snapshot;
     const struct cluster_config_member *source;
+    const char *stamps; /* the folder of --stamps, or NULL to renew none */
 };
 
 static enum hf_err take_once(struct command *command, struct hf_error *error)
@@ -267,7 +268,7 @@ static enum hf_err take(struct command *command, struct hf_error *error)
 static enum hf_err stamp(const struct command *command, const char *name,
                          struct hf_error *error)
 {
-    const char *folder = command->ctl->options.stamps;
+    const char *folder = command->stamps;
     const struct hf_buf empty = HF_BUF_INIT(1);
     char path[PATH_MAX];
     int errnum;
@@ -345,9 +346,10 @@ static enum hf_err run(struct command *command, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-int lockctl_cluster_snapshot(struct lockctl *ctl)
+static int snapshot_cluster(struct lockctl *ctl, bool completes)
 {
-    struct command command = {.ctl = ctl};
+    struct command command = {.ctl = ctl,
+                              .stamps = completes ? ctl->options.stamps : NULL};
     struct hf_error error;
     int status = 0;
 
@@ -363,4 +365,9 @@ int lockctl_cluster_snapshot(struct lockctl *ctl)
     scratch_clear(&command.scratch);
     cluster_config_clear(&command.config);
     return status;
+}
+
+int lockctl_cluster_snapshot(struct lockctl *ctl)
+{
+    return cluster_config_for_each(ctl, snapshot_cluster);
 }
