@@ -17,6 +17,7 @@ enum {
     /* etcd keeps old revisions for five minutes, so a trail that lags by more
      * than that loses changes. The alert takes three of them. */
     TRAIL_LATE_S = 60,
+    MOVE_STALLED_S = 60,
     NOTIFIER_SILENT_S = 120,
     JOB_POLL_FAILURES_MAX = 5
 };
@@ -96,6 +97,31 @@ static void check_store(const struct arbiter_node *node,
                   err ? HF_CHECK_CRITICAL : HF_CHECK_OK,
                   "see journalctl -u holdfast-arbiter on that server", "%s",
                   err ? why.text : "ready");
+}
+
+static bool is_older(struct hf_time time, int64_t seconds, struct hf_time now)
+{
+    return hf_time_reached(hf_time_add(time, hf_span_ms(seconds * 1000)), now);
+}
+
+static void check_move(const struct shard *shard, struct hf_time now,
+                       struct hf_health *health)
+{
+    const struct probe_report *report = probe_report(shard->probe);
+
+    if (report->is_moving)
+        hf_health_add(
+            health, "move", shard->config.name,
+            is_older(report->moving_since, MOVE_STALLED_S, now)
+                ? HF_CHECK_CRITICAL
+                : HF_CHECK_WARNING,
+            "run lockctl cluster move on a server with the new map, and end "
+            "the job that it waits for",
+            "a move has been unfinished for %s, and its keys are not granted",
+            print_span(report->moving_since, now).text);
+    else if (report->has_map)
+        hf_health_add(health, "move", shard->config.name, HF_CHECK_OK, "",
+                      "no keys are moving");
 }
 
 static void check_load(const struct arbiter_node *node,
@@ -299,6 +325,7 @@ enum hf_err checks_run(const struct arbiter_node *node,
             continue;
         }
         if (node->context.is_on_etcd) {
+            check_move(shard, node->context.now, health);
             check_members(shard, health);
             check_meeting(shard, health);
             check_space(shard, health);

@@ -126,6 +126,9 @@ static void record_map(struct probe *probe, const struct hf_map_record *record)
     else if (!mismatch.code && probe->report.mismatch.code)
         context_log(probe->context, ARBITER_NOTICE, "%sthe shard maps agree",
                     probe->label);
+    if (!probe->report.is_moving)
+        probe->report.moving_since = probe->context->now;
+    probe->report.is_moving = !hf_map_is_empty(&record->next);
     probe->report.mismatch = mismatch;
     probe->report.map = record->map;
     probe->report.has_map = record->version != 0;

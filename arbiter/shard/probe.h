@@ -23,6 +23,8 @@ struct probe_report {
     /* The cluster has the same shard map as this arbiter, and no keys are being
      * moved between clusters. */
     bool is_settled;
+    bool is_moving; /* a move has begun in the cluster, and has not finished */
+    struct hf_time moving_since; /* when this arbiter first saw that */
     /* The shard map that the cluster has stored. While keys are being moved
      * between clusters, this is the map from before the move. */
     struct hf_map map;
