@@ -23,6 +23,7 @@
 #include "arbiter/setup/bootstrap.h"
 #include "arbiter/setup/enroll.h"
 #include "arbiter/setup/join.h"
+#include "arbiter/setup/policy_files.h"
 #include "arbiter/setup/resize.h"
 #include "service/classes.h"
 
@@ -159,12 +160,14 @@ static int run_command(struct arbiter_options *options,
         err = arbiter_join(opts->operands[1], options->is_dry_run, &error);
     else if (strcmp(command, "add") == 0 && opts->operand_count == 2)
         err = arbiter_add(options, opts->operands[1], &error);
+    else if (strcmp(command, "export") == 0 && opts->operand_count == 2)
+        err = policy_files_export(options, opts->operands[1], &error);
     else if (strcmp(command, "remove") == 0 && opts->operand_count == 2)
         err = arbiter_remove(options, opts->operands[1], &error);
     else
         err = hf_error_set(&error, HF_ERR_USAGE,
                            "\"%.64s\": the commands are \"enroll HOST\", "
-                           "\"bootstrap NAME HOST...\", "
+                           "\"bootstrap NAME HOST...\", \"export FOLDER\", "
                            "\"join FILE\", \"add HOST\" and \"remove HOST\"",
                            command);
     return err ? fail(&error) : EXIT_SUCCESS;

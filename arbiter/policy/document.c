@@ -51,6 +51,7 @@ const struct hf_field policy_document_fields[] = {
     LIST(members, member_count, member_fields),
     LIST(revocations, revocation_count, revocation_fields),
     HF_FIELD(struct policy_document, ttl_max_ms, I64, OPTIONAL),
+    HF_FIELD(struct policy_document, has_stale_files, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 

@@ -51,6 +51,9 @@ struct policy_document {
     /* The largest ttl.max of any class since the arbiter started. This is saved
      * only in the state file, not in the store. */
     int64_t ttl_max_ms;
+    /* Another server has applied this policy, and our files differed from it.
+     * This too is saved only in the state file. */
+    bool has_stale_files;
 };
 
 /* The JSON format of a document, for hf_field_encode. */

@@ -116,6 +116,7 @@ struct policy {
     /* the largest ttl.max of any class since the arbiter started */
     int64_t ttl_max_ms;
     int64_t saved_ttl_max_ms; /* ttl_max_ms from the arbiter's previous run */
+    bool has_stale_files;     /* as in struct policy_document */
     bool is_unsaved;
     bool is_saving;
 };
@@ -187,6 +188,7 @@ static void save_state_file(struct policy *policy, bool blocks)
     if (!policy->file)
         return;
     copy.ttl_max_ms = policy->ttl_max_ms;
+    copy.has_stale_files = policy->has_stale_files;
     (void)hf_field_encode(policy_document_fields, &copy, &text);
     policy->file->ops->start_write(policy->file, &text);
     policy->is_saving = true;
@@ -345,6 +347,63 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
     return HF_ERR_OK;
 }
 
+static bool has_same_rules(const struct policy_document *a,
+                           const struct policy_document *b)
+{
+    struct hf_policy_out changes = {0};
+    bool is_same = policy_document_compare(a, b, &changes) && !changes.count;
+
+    free(changes.items);
+    return is_same;
+}
+
+/* We are about to adopt `adopted` from the store. Note whether our files have
+ * its rules, because later we could not tell what they lack from an edit. */
+static void note_stale_files(struct policy *policy,
+                             const struct policy_document *adopted)
+{
+    struct policy_document files = {0};
+    struct hf_error ignored;
+
+    if (policy->current.version && has_same_rules(&policy->current, adopted))
+        return;
+    policy->has_stale_files = true;
+    if (!read_files(policy, &files, &ignored)) {
+        /* An apply cannot undo these two by leaving them out. */
+        files.access.has_proxies |= arbiter_access_is_set(&adopted->access);
+        if (files.omits_notify)
+            memcpy(files.webhook, adopted->webhook, sizeof(files.webhook));
+        policy->has_stale_files = !has_same_rules(adopted, &files);
+    }
+    policy_document_clear(&files);
+}
+
+/* Refuse an apply that may undo another server's. An apply without changes
+ * shows that the files are current again. */
+static enum hf_err check_files_are_current(struct policy *policy,
+                                           const struct hf_request *apply,
+                                           struct hf_error *error)
+{
+    if (!policy->has_stale_files)
+        return HF_ERR_OK;
+    if (!apply->out.policy.count) {
+        policy->has_stale_files = false;
+        policy->is_unsaved = true;
+    } else if (!apply->in.policy.force) {
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "policy %" PRIu64
+            " was applied on another server, and this server's files may undo "
+            "it, so nothing was changed. "
+            "Get the present files with \"arbiter export FOLDER\", and install "
+            "and apply them before you edit them; "
+            "or see the changes with --dry-run --force, and insist with "
+            "--force",
+            policy->current.version);
+    }
+    return HF_ERR_OK;
+}
+
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
 {
     struct policy_document next = {0};
@@ -373,6 +432,8 @@ static enum hf_err set_up(struct policy *policy,
 
     policy->saved_ttl_max_ms = current->ttl_max_ms;
     current->ttl_max_ms = 0;
+    policy->has_stale_files = current->has_stale_files;
+    current->has_stale_files = false;
     if (!err && !policy->context->is_on_etcd)
         err = policy_reload(policy, error);
     /* Start with the saved policy if the files have an error. Otherwise a typo
@@ -776,6 +837,8 @@ static enum hf_err decide_after_read(struct policy *policy,
     if (applies) {
         hf_request_clear(request);
         request->out.policy = out;
+        if (!err)
+            err = check_files_are_current(policy, request, error);
     } else {
         free(out.items);
     }
@@ -863,6 +926,7 @@ static enum hf_err handle_parts(struct policy *policy,
     if (policy->context->is_on_etcd && stored.at_ms > policy->current.at_ms) {
         if (policy_document_decode(&policy->text, &copy, error))
             return error->code;
+        note_stale_files(policy, &copy);
         install_policy(policy, &copy);
     }
     /* If the arbiter has its own database, its class files always override the
@@ -935,6 +999,8 @@ static enum hf_err handle_answer(struct policy *policy, struct hf_error *error)
         return HF_ERR_OK;
     }
     if (policy->stage == POLICY_WRITE) {
+        if (policy->serving && policy->serving->kind == HF_REQUEST_POLICY_APPLY)
+            policy->has_stale_files = false;
         if (policy->next.at_ms > policy->current.at_ms)
             install_policy(policy, &policy->next);
         finish_round(policy, NULL);

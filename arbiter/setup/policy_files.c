@@ -2,8 +2,10 @@
 /* Prints the policy as YAML; see policy_files.h. */
 #include "arbiter/setup/policy_files.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "arbiter/config/access_file.h"
 #include "arbiter/config/servers.h"
@@ -217,5 +219,59 @@ enum hf_err policy_files_print(const struct arbiter_options *options,
             print_class(&policy.classes[i], &plain, classes);
     }
     policy_document_clear(&policy);
+    return err;
+}
+
+/* `classes` is the first class, or NULL. Returns 0 or an errno. */
+static int write_folder(const char *folder, const struct hf_buf *settings,
+                        const struct hf_yaml_node *classes)
+{
+    char path[PATH_MAX];
+    int errnum;
+
+    snprintf(path, sizeof(path), "%s/classes.d", folder);
+    if (mkdir(folder, 0755) != 0 || mkdir(path, 0755) != 0)
+        return errno;
+    snprintf(path, sizeof(path), "%s/settings.yaml", folder);
+    errnum = hf_file_write(AT_FDCWD, path, settings, 0644, 0);
+    for (const struct hf_yaml_node *at = classes; at && !errnum;
+         at = at->next) {
+        struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
+
+        snprintf(path, sizeof(path), "%s/classes.d/%s.yaml", folder, at->name);
+        (void)hf_buf_add_str(&text, at->text);
+        errnum = hf_file_write(AT_FDCWD, path, &text, 0644, 0);
+        hf_buf_clear(&text);
+    }
+    return errnum;
+}
+
+enum hf_err policy_files_export(const struct arbiter_options *options,
+                                const char *folder, struct hf_error *error)
+{
+    struct hf_buf settings = HF_BUF_INIT(HF_FIELD_BYTES_MAX);
+    struct hf_buf classes = HF_BUF_INIT(HF_FIELD_BYTES_MAX);
+    struct hf_yaml yaml = {.root = NULL};
+    enum hf_err err = policy_files_print(options, &settings, &classes, error);
+    int errnum = 0;
+
+    if (!err && classes.failed)
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    if (!err && classes.size)
+        err = hf_yaml_parse(&yaml, "the classes", classes.data, classes.size,
+                            error);
+    if (!err && !options->is_dry_run)
+        errnum = write_folder(folder, &settings,
+                              yaml.root ? yaml.root->first : NULL);
+    if (errnum)
+        err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                 "cannot create %s", folder);
+    if (!err)
+        printf("%s %s/classes.d, to replace this server's, and "
+               "%s/settings.yaml, with lines for arbiter.yaml\n",
+               options->is_dry_run ? "would write" : "wrote", folder, folder);
+    hf_yaml_clear(&yaml);
+    hf_buf_clear(&settings);
+    hf_buf_clear(&classes);
     return err;
 }

@@ -18,5 +18,9 @@
 enum hf_err policy_files_print(const struct arbiter_options *options,
                                struct hf_buf *settings, struct hf_buf *classes,
                                struct hf_error *error);
+/* The command "arbiter export": create `folder`, with those lines in
+ * settings.yaml and the classes in classes.d. Further error: UNAVAILABLE. */
+enum hf_err policy_files_export(const struct arbiter_options *options,
+                                const char *folder, struct hf_error *error);
 
 #endif

@@ -292,6 +292,10 @@ static const struct hf_opt apply_options[] = {
         .summary = "Show the differences, and change nothing.",
         .help = "Print how the files differ from the current policy, and "
                 "change nothing.")
+    OPT(is_forced, FLAG, .names = "force",
+        .summary = "Undo what another server has applied.",
+        .help = "Apply this server's files even though another server has "
+                "applied changes that they may lack.")
     HF_OPT_END,
 };
 

@@ -31,6 +31,7 @@ struct lockctl_options {
     bool is_dry_run;
     bool replaces;
     bool is_yes;
+    bool is_forced;
     bool is_now;
     bool is_unwitnessed;
     bool lists_waiters;

@@ -206,6 +206,7 @@ static const struct hf_field change_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field POLICY_APPLY_in[] = {
+    MEMBER("force", in.policy.force, BOOL, OPTIONAL),
     MEMBER("dry_run", in.policy.dry_run, BOOL, OPTIONAL), HF_FIELD_END};
 static const struct hf_field POLICY_APPLY_out[] = {
     MEMBER("version", out.policy.version, U64, ALWAYS),

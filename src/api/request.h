@@ -1176,7 +1176,8 @@ struct hf_notifier_in {
 
 /* The input of POLICY_APPLY and REVOKE. */
 struct hf_policy_in {
-    bool dry_run;                    /* check, and change nothing */
+    bool force;   /* POLICY_APPLY: even from outdated files */
+    bool dry_run; /* check, and change nothing */
     char identity[HF_IDENTITY_SIZE]; /* REVOKE: "cert:NAME" or "spiffe://ID" */
 };
 struct hf_policy_change {

@@ -236,7 +236,7 @@ restore_onto_survivor() {
     printf '%s\n' 'persons: {}' 'notify: off' >b.yaml
     exits 78 'write "readers: []"' at b lockctl policy apply
     echo 'readers: []' >>b.yaml
-    exits 0 cert:monitor at b lockctl policy apply
+    exits 0 cert:monitor at b lockctl policy apply --force
 }
 
 @test "L43: a server that cannot be verified is passed over, and opens no class" {

@@ -100,6 +100,7 @@ int lockctl_policy_apply(struct lockctl *ctl)
     struct hf_request *request = lockctl_request(ctl, HF_REQUEST_POLICY_APPLY);
     struct hf_error error;
 
+    request->in.policy.force = ctl->options.is_forced;
     request->in.policy.dry_run = ctl->options.is_dry_run;
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);

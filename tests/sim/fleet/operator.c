@@ -100,7 +100,8 @@ static struct hf_request request_to(const struct cluster *cluster,
 
 static bool apply_files(const struct server *server)
 {
-    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY};
+    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY,
+                                 .in.policy.force = true};
     bool is_done = call_as_root(server, &request);
 
     hf_request_clear(&request);
@@ -642,7 +643,8 @@ void operator_apply(struct fault *fault)
     static int version;
     struct hf_class *named = &fleet.classes[CLASS_NAMED];
     const struct server *server = fleet_any_server(&fault->random);
-    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY};
+    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY,
+                                 .in.policy.force = true};
 
     version++;
     request.in.policy.dry_run = one_in(&fault->random, 8);
