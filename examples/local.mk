@@ -20,6 +20,8 @@ nobase_dist_doc_DATA = \
 	examples/envoy.yaml \
 	examples/fenced.crontab \
 	examples/holdfast-arbiter.service \
+	examples/holdfast-archive.service \
+	examples/holdfast-archive.timer \
 	examples/holdfast-audit.service \
 	examples/holdfast-etcd.service \
 	examples/holdfast-notify.service \

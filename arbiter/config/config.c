@@ -22,7 +22,7 @@ enum { LIST_BYTES_MAX = 4096 };
  * that is too long. */
 enum { FILE_ROOM = HF_YAML_BYTES_MAX + 2 };
 
-enum kind { TEXT, LIST, NUMBER, PERSONS, READERS, WEBHOOK };
+enum kind { TEXT, LIST, NUMBER, PERSONS, READERS, WEBHOOK, SINK };
 
 /* Describes one setting. The path "tls.key" means the entry `key` in the
  * mapping `tls`. */
@@ -60,6 +60,8 @@ static const struct setting settings[] = {
     {.path = "persons", .kind = PERSONS},
     {.path = "readers", .kind = READERS},
     {.path = "notify", .kind = WEBHOOK, .offset = AT(webhook)},
+    {.path = "audit", .kind = SINK, .offset = AT(audit)},
+    {.path = "archive", .kind = SINK, .offset = AT(archive)},
     {.path = "tls.certificate", .offset = AT(certificate)},
     {.path = "tls.key", .offset = AT(key)},
     {.path = "tls.client_ca", .offset = AT(client_ca)},
@@ -162,6 +164,29 @@ static enum hf_err read_webhook(const struct arbiter_config *config,
     return HF_ERR_OK;
 }
 
+/* Hosts can read the changes of the policy, so a sink must have no password. */
+static enum hf_err read_sink(const struct arbiter_config *config,
+                             const struct hf_yaml_node *node, const char **to,
+                             struct hf_error *error)
+{
+    const char *scheme =
+        strcmp(node->name, "audit") == 0 ? "clickhouse:http" : "s3://";
+    const char *text = node->text;
+
+    if (strcmp(text, "off") == 0)
+        *to = "";
+    else if ((*text == '/' || hf_begins_with(text, scheme)) &&
+             node->size < HF_SINK_URL_SIZE && !strchr(text, '@') &&
+             !strstr(text, "password="))
+        *to = text;
+    else
+        return hf_yaml_error(&config->yaml, node->mark, error,
+                             "%s takes \"off\", an absolute path or %s..., of "
+                             "up to %d bytes and without a password",
+                             node->name, scheme, HF_SINK_URL_SIZE - 1);
+    return HF_ERR_OK;
+}
+
 /* Check the value of one setting, and store it in `options`. A value from the
  * command line is not overwritten, but the file's value is still checked. */
 static enum hf_err read_setting(struct arbiter_config *config,
@@ -188,6 +213,8 @@ static enum hf_err read_setting(struct arbiter_config *config,
                              "%s takes one value", setting->path);
     if (setting->kind == WEBHOOK)
         return read_webhook(config, node, &options->webhook, error);
+    if (setting->kind == SINK)
+        return read_sink(config, node, (const char **)(void *)at, error);
     if (setting->kind == NUMBER) {
         err = read_number(config, setting, node, &number, error);
         if (!err && !((struct hf_opt_number *)(void *)at)->is_given)
@@ -304,6 +331,12 @@ static enum hf_err read_file(struct arbiter_config *config, const char *path,
                              "expected a mapping of settings, such as "
                              "\"listen: unix:/run/holdfast-arbiter/socket\"");
     err = read_group(config, "", config->yaml.root, options, error);
+    if (!err && options->archive && *options->archive &&
+        !(options->audit && *options->audit))
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "%s: archive needs the setting audit, from which it is filled",
+            path);
     return err ? err : arbiter_config_map(&config->yaml, options, error);
 }
 

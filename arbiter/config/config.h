@@ -41,6 +41,9 @@ struct arbiter_options {
     const struct hf_yaml_node *readers; /* set only in the file; may be NULL */
     /* The setting "notify": a URL, "" for "off", or NULL if it is missing. */
     const char *webhook;
+    /* Where the trail is copied and archived, in the same form. */
+    const char *audit;
+    const char *archive;
     /* What this arbiter's own settings say. The policy overrides it; see
      * policy_access. */
     struct arbiter_access *access;

@@ -161,6 +161,12 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
         to->omits_notify = !settings.webhook;
         snprintf(to->webhook, sizeof(to->webhook), "%s",
                  settings.webhook ? settings.webhook : "");
+        to->omits_audit = !settings.audit;
+        to->omits_archive = !settings.archive;
+        snprintf(to->sinks.audit, HF_SINK_URL_SIZE, "%s",
+                 settings.audit ? settings.audit : "");
+        snprintf(to->sinks.archive, HF_SINK_URL_SIZE, "%s",
+                 settings.archive ? settings.archive : "");
         to->access = config.access;
         config.access.issuers = NULL;
         if (!policy_document_fill(to, &classes.known, members, member_count) ||

@@ -18,6 +18,9 @@ enum {
      * than that loses changes. The alert takes three of them. */
     TRAIL_LATE_S = 60,
     MOVE_STALLED_S = 60,
+    AUDIT_LATE_S = 60,
+    AUDIT_SILENT_S = 45,       /* lockaudit tail pauses for up to 30 s */
+    ARCHIVE_LATE_S = 3 * 3600, /* its timer runs every hour */
     NOTIFIER_SILENT_S = 120,
     JOB_POLL_FAILURES_MAX = 5
 };
@@ -289,6 +292,49 @@ static void check_notifier(const struct arbiter_node *node,
                                 : "no message has failed");
 }
 
+static void check_audit(const struct arbiter_node *node,
+                        struct hf_health *health)
+{
+    const struct copier_report *report = policy_audit(node->policy);
+    struct hf_time now = node->context.now;
+    const char *cause =
+        is_older(report->at, AUDIT_SILENT_S, now)
+            ? "lockaudit tail is not running on this server, or hangs"
+            : report->trouble;
+
+    if (policy_current(node->policy)->sinks.audit[0])
+        hf_health_add(
+            health, "audit", "",
+            is_older(report->complete_at, AUDIT_LATE_S, now) ? HF_CHECK_CRITICAL
+                                                             : HF_CHECK_OK,
+            "locks are safe; see systemctl status holdfast-audit there",
+            "the copy of the history has not been confirmed for %s%s%s",
+            print_span(report->complete_at, now).text, *cause ? ": " : "",
+            cause);
+}
+
+static void check_archive(const struct arbiter_node *node,
+                          struct hf_health *health)
+{
+    const struct copier_report *report = policy_archive(node->policy);
+    struct hf_time now = node->context.now;
+
+    if (report->trouble[0])
+        hf_health_add(health, "archive", "", HF_CHECK_CRITICAL,
+                      "locks are safe; correct that, and run systemctl start "
+                      "holdfast-archive there",
+                      "the history was not archived: %s", report->trouble);
+    else if (policy_current(node->policy)->sinks.archive[0])
+        hf_health_add(
+            health, "archive", "",
+            is_older(report->complete_at, ARCHIVE_LATE_S, now)
+                ? HF_CHECK_CRITICAL
+                : HF_CHECK_OK,
+            "locks are safe; see systemctl status holdfast-archive.timer there",
+            "this server has not archived the history for %s",
+            print_span(report->complete_at, now).text);
+}
+
 static void add_etcd_servers(const struct shard *shard,
                              struct hf_health *health)
 {
@@ -334,8 +380,11 @@ enum hf_err checks_run(const struct arbiter_node *node,
         check_trail(shard, node->context.now, health);
         check_jobs(shard, health);
     }
-    if (has_majorities)
+    if (has_majorities) {
         check_load(node, health);
+        check_audit(node, health);
+    }
+    check_archive(node, health);
     check_limits(node, health);
     check_notifier(node, health);
     platform->ops->run_checks(platform, health);

@@ -48,6 +48,9 @@ const struct hf_field policy_document_fields[] = {
     HF_FIELD_LIST_AS("issuers", struct policy_document, access.issuers,
                      access.issuer_count, OPTIONAL, arbiter_issuer_fields),
     HF_FIELD(struct policy_document, webhook, TEXT, OPTIONAL),
+    HF_FIELD_AS("audit", struct policy_document, sinks.audit, TEXT, OPTIONAL),
+    HF_FIELD_AS("archive", struct policy_document, sinks.archive, TEXT,
+                OPTIONAL),
     LIST(members, member_count, member_fields),
     LIST(revocations, revocation_count, revocation_fields),
     HF_FIELD(struct policy_document, ttl_max_ms, I64, OPTIONAL),
@@ -327,6 +330,10 @@ bool policy_document_compare(const struct policy_document *before,
                                      member_in(before, &after->members[i]),
                                      &after->members[i], to);
     return is_complete && compare_access(&before->access, &after->access, to) &&
+           compare_setting("audit", "", before->sinks.audit, after->sinks.audit,
+                           to) &&
+           compare_setting("archive", "", before->sinks.archive,
+                           after->sinks.archive, to) &&
            compare_webhook(before->webhook, after->webhook, to);
 }
 
@@ -353,6 +360,10 @@ policy_document_check_complete(const struct policy_document *current,
         return refuse_omission("kubernetes", "{}", error);
     if (current->access.proxies[0] && !next->access.has_proxies)
         return refuse_omission("proxies", "[]", error);
+    if (current->sinks.audit[0] && next->omits_audit)
+        return refuse_omission("audit", "off", error);
+    if (current->sinks.archive[0] && next->omits_archive)
+        return refuse_omission("archive", "off", error);
     if (current->webhook[0] && next->omits_notify)
         return refuse_omission("notify", "off", error);
     for (size_t i = 0; i < current->member_count; i++) {

@@ -41,6 +41,9 @@ struct policy_document {
     bool omits_persons;
     bool omits_readers;
     bool omits_notify;
+    bool omits_audit;
+    bool omits_archive;
+    struct hf_audit_sinks sinks;
     /* The setting "notify", or "". It is a secret. */
     char webhook[HF_WEBHOOK_SIZE];
     struct arbiter_access access;

@@ -62,6 +62,8 @@ struct policy {
     struct hf_request reload;
     bool wants_reload;
     struct notifier_report notifier;
+    struct copier_report audit;
+    struct copier_report archive;
 
     /* The stage of the current round. A round reads the head record, reads the
      * new revocations and all parts if the head has changed, and may then write
@@ -270,12 +272,22 @@ static void publish_classes(struct policy *policy)
     policy->classes.known.ttl_max_ms = policy_ttl_max_ms(policy);
 }
 
+static struct copier_report empty_report(const struct arbiter_context *context)
+{
+    return (struct copier_report){.at = context->now,
+                                  .complete_at = context->now};
+}
+
 /* Put `from` into force. Clears `from`. */
 static void install_policy(struct policy *policy, struct policy_document *from)
 {
     struct policy_document *current = &policy->current;
     struct policy_document old = *current;
 
+    if (strcmp(old.sinks.audit, from->sinks.audit) != 0)
+        policy->audit = empty_report(policy->context);
+    if (strcmp(old.sinks.archive, from->sinks.archive) != 0)
+        policy->archive = empty_report(policy->context);
     *current = *from;
     *from = old;
     policy_document_clear(from);
@@ -491,6 +503,7 @@ enum hf_err policy_open(const struct arbiter_context *context,
     policy->revocations_file = files->revocations;
     policy->revocations = revocations_new(context);
     policy->notifier.at = context->now;
+    policy->audit = policy->archive = empty_report(context);
     policy->head_hash = HEAD_UNREAD;
     policy->classes.known.list = policy->classes.list;
     hf_buf_init(&policy->text, POLICY_BYTES_MAX);
@@ -1143,9 +1156,46 @@ const struct notifier_report *policy_notifier(const struct policy *policy)
     return &policy->notifier;
 }
 
+static void note_copier(struct copier_report *report, const char *sink,
+                        const struct hf_copier_in *in, struct hf_time now)
+{
+    if (!*sink || strcmp(sink, in->sink) != 0)
+        return;
+    report->at = now;
+    if (in->was_complete)
+        report->complete_at.ns = now.ns - hf_span_ms(in->behind_ms).ns;
+    memcpy(report->trouble, in->trouble, sizeof(report->trouble));
+}
+
+static void answer_copier(struct policy *policy, struct hf_request *request)
+{
+    const struct hf_audit_sinks *sinks = &policy->current.sinks;
+    struct hf_time now = policy->context->now;
+
+    note_copier(&policy->audit, sinks->audit, &request->in.copier, now);
+    note_copier(&policy->archive, sinks->archive, &request->in.copier, now);
+    request->out.sinks = *sinks;
+    request->answer = HF_ANSWER_DONE;
+    hf_request_push(&policy->answered, request);
+}
+
+const struct copier_report *policy_audit(const struct policy *policy)
+{
+    return &policy->audit;
+}
+
+const struct copier_report *policy_archive(const struct policy *policy)
+{
+    return &policy->archive;
+}
+
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard)
 {
+    if (request->kind == HF_REQUEST_COPIER) {
+        answer_copier(policy, request);
+        return true;
+    }
     if (request->kind == HF_REQUEST_NOTIFIER) {
         answer_notifier(policy, request);
         return true;

@@ -104,16 +104,27 @@ struct notifier_report {
 };
 const struct notifier_report *policy_notifier(const struct policy *policy);
 
+/* What lockaudit on this server has said about one sink of the policy. Both
+ * times begin when the arbiter starts, or when the setting changes. */
+struct copier_report {
+    struct hf_time at;
+    struct hf_time complete_at;      /* when the sink last had all changes */
+    char trouble[HF_ERROR_TEXT_MAX]; /* as in struct hf_copier_in */
+};
+/* Return the reports about the settings "audit" and "archive". */
+const struct copier_report *policy_audit(const struct policy *policy);
+const struct copier_report *policy_archive(const struct policy *policy);
+
 /*
  * If this module has to handle the request, take the request over and return
  * true; policy_next_done later returns the request. Otherwise return false.
  * `shard` is the store to which the request was routed.
  *
- * The module handles POLICY_APPLY, REVOKE and NOTIFIER. On etcd it also takes
- * an EPOCH_ADVANCE, which is needed, for example, to put a new or restored
- * cluster into service. It does so if `shard` holds the policy or if there is
- * no policy yet. The EPOCH_ADVANCE is only delayed, until a round has tried to
- * bring the stored policy up to date.
+ * The module handles POLICY_APPLY, REVOKE, COPIER and NOTIFIER. On etcd it also
+ * takes an EPOCH_ADVANCE, which is needed, for example, to put a new or
+ * restored cluster into service. It does so if `shard` holds the policy or if
+ * there is no policy yet. The EPOCH_ADVANCE is only delayed, until a round has
+ * tried to bring the stored policy up to date.
  */
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard);

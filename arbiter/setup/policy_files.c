@@ -120,6 +120,14 @@ static void print_access(const struct arbiter_access *access, struct hf_buf *to)
     }
 }
 
+static void print_sink(const char *name, const char *url, struct hf_buf *to)
+{
+    if (!*url)
+        return;
+    (void)hf_buf_printf(to, "%s: ", name);
+    print_text(url, to);
+}
+
 /* ---- classes ------------------------------------------------------------- */
 
 /* `previous` is the path of the field that was printed before, or "". */
@@ -210,6 +218,8 @@ enum hf_err policy_files_print(const struct arbiter_options *options,
     print_persons(&policy, settings);
     print_readers(&policy, settings);
     print_access(access, settings);
+    print_sink("audit", policy.sinks.audit, settings);
+    print_sink("archive", policy.sinks.archive, settings);
     for (size_t i = 0; !err && i < policy.class_count; i++) {
         struct hf_class plain;
 

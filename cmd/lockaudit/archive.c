@@ -31,7 +31,8 @@ struct copy {
 static struct hf_sink_options archive_of(struct lockaudit *audit,
                                          bool read_only)
 {
-    const char *url = audit->opts.operands[0];
+    const char *url =
+        audit->is_from_policy ? audit->policy.archive : audit->opts.operands[0];
 
     if (strncmp(url, "archive:", strlen("archive:")) == 0)
         url += strlen("archive:");

@@ -6,6 +6,7 @@
 #ifndef HF_LOCKAUDIT_H
 #define HF_LOCKAUDIT_H
 
+#include "api/request.h"
 #include "audit/source.h"
 #include "audit/spans.h"
 #include "base/json.h"
@@ -31,6 +32,8 @@ struct lockaudit {
         const char *metrics;
         const char *name;
     } tail;
+    bool is_from_policy;
+    struct hf_audit_sinks policy; /* what the arbiter has last said */
     bool is_json;
     struct hf_buf out; /* main prints this, unless the command fails */
     int status;        /* the exit status, unless the command fails */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cmd/lockaudit/lockaudit.h"
+#include "cmd/lockaudit/policy.h"
 
 enum command {
     WHO,
@@ -17,7 +18,7 @@ enum command {
 };
 
 static enum hf_err (*const runs[])(struct lockaudit *, struct hf_error *) = {
-    [WHO] = lockaudit_who,       [ARCHIVE] = lockaudit_archive,
+    [WHO] = lockaudit_who,       [ARCHIVE] = lockaudit_archive_command,
     [VERIFY] = lockaudit_verify, [IMPORT] = lockaudit_import,
     [TAIL] = lockaudit_tail,     [CHECK] = lockaudit_check,
     [EXPORT] = lockaudit_export,
@@ -48,6 +49,13 @@ static const struct hf_opt verify_rows[] = {
                "archive. Without this option, the command cannot notice "
                "that the archive has been shortened or completely rewritten "
                "since that run.") HF_OPT_END,
+};
+
+static const struct hf_opt archive_rows[] = {
+    HF_OPT(struct lockaudit, is_from_policy, FLAG, .names = "from-policy",
+           .help = "Use the policy's settings audit and archive, if it has "
+                   "them, and report the result to the arbiter. This is for "
+                   "holdfast-archive.service.") HF_OPT_END,
 };
 
 static const struct hf_opt tail_rows[] = {
@@ -103,13 +111,13 @@ static const struct hf_command commands[] = {
      .operands_most = 1},
     {.name = "archive",
      .id = ARCHIVE,
-     .operands = "ARCHIVE",
+     .options = archive_rows,
+     .operands = "[ARCHIVE]",
      .summary = "Add the new rows of a sink to an archive.",
      .intro = "ARCHIVE is a folder or s3://BUCKET/PREFIX.",
      .details = "Files in an archive are never replaced. The command adds "
                 "nothing to an archive whose last two files have been changed.",
      .is_common = true,
-     .operands_least = 1,
      .operands_most = 1,
      .offer = HF_OFFER_FILE},
     {.name = "verify",

@@ -21,6 +21,7 @@
 #include "client/call.h"
 #include "client/open.h"
 #include "cmd/lockaudit/lockaudit.h"
+#include "cmd/lockaudit/policy.h"
 
 /*
  * PAUSE_MS is the pause after an error or after catching up with the store. The
@@ -28,6 +29,10 @@
  * of sink, recommends at most about one insert per second.
  */
 enum { PAUSE_MS = 1000, PAUSE_MAX_MS = 30000 };
+/* With --from-policy all servers copy, so each pauses longer. Before one
+ * records a gap, the others get GAP_DELAY to fill it. */
+enum { SHARED_PAUSE_MS = 5000 };
+#define GAP_DELAY hf_span_ms(35000)
 #define MAP_EVERY hf_span_ms(60000)
 
 /* The state of copying for one etcd cluster. */
@@ -51,6 +56,11 @@ struct progress {
     enum hf_err last_error; /* the error that was last logged, or OK */
     /* Our clock differs from the arbiter's, and we have logged that. */
     bool is_skewed;
+    bool was_whole; /* whole_at is more than the time at which we began */
+    char trouble[HF_ERROR_TEXT_MAX]; /* the error of the last batch, or "" */
+    /* When to record the gap that follows the position `gap_after`, or 0. */
+    struct hf_time gap_due;
+    struct hf_audit_position gap_after;
 };
 
 struct tail {
@@ -69,11 +79,19 @@ struct tail {
     /* When to ask for the list of clusters again; 0 before the first answer. */
     struct hf_time map_at;
     enum hf_err last_metrics_error;
+    const char *own_sink; /* from --sink or the environment, or NULL */
+    enum hf_err last_report_error;
 };
 
 static struct hf_time now_of(const struct tail *tail)
 {
     return tail->follow.sys->steady(tail->follow.sys);
+}
+
+/* Whether the sink is the policy's, to which other servers write too. */
+static bool is_shared(const struct tail *tail)
+{
+    return tail->audit->policy.audit[0] != '\0';
 }
 
 /*
@@ -157,9 +175,10 @@ static bool is_covered(const struct progress *progress,
 
 /*
  * Remember that the sink has all changes up to the store's current revision.
- * With --once, also write that fact into the sink, as a "checkpoint" row. If
- * the arbiter's trail is later wiped and begins anew at this revision, the
- * checkpoint tells the next run of tail that no change is missing.
+ * With --once or a shared sink, also write that fact into the sink, as a
+ * "checkpoint" row. If the arbiter's trail is later wiped and begins anew at
+ * this revision, the checkpoint tells the next run of tail that no change is
+ * missing.
  *
  * Rows of the same revision are ordered by their index. The changes of keys
  * come first. Rows about the trail itself, such as its start, have an index of
@@ -183,7 +202,7 @@ static void record_caught_up(struct tail *tail, struct progress *progress,
     row.at.revision = store->store_revision;
     row.at.index = HF_AUDIT_INDEX_BEHIND - 1;
     memcpy(row.cluster, progress->cluster, sizeof(row.cluster));
-    if (tail->audit->tail.is_once && whole_ms &&
+    if ((tail->audit->tail.is_once || is_shared(tail)) && whole_ms &&
         batch->count < HF_SINK_APPEND_MAX &&
         hf_audit_position_compare(&row.at, &progress->last) > 0)
         batch->rows[batch->count++] = row;
@@ -304,6 +323,32 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
     return err;
 }
 
+/*
+ * End the batch before its first gap, unless the sink has ended at `sink_end`
+ * for GAP_DELAY. Our arbiter may be new or may have been down, and another
+ * server may have the missing rows. Returns whether the batch was cut.
+ */
+static bool postpone_gap(struct tail *tail, struct progress *progress,
+                         const struct hf_audit_position *sink_end)
+{
+    struct hf_follow *batch = &tail->follow;
+    size_t count = 0;
+
+    while (count < batch->count && batch->rows[count].kind != HF_ROW_MISSED)
+        count++;
+    if (count == batch->count)
+        return false;
+    if (!progress->gap_due.ns ||
+        hf_audit_position_compare(&progress->gap_after, sink_end) != 0) {
+        progress->gap_after = *sink_end;
+        progress->gap_due = hf_time_add(now_of(tail), GAP_DELAY);
+    }
+    if (hf_time_reached(progress->gap_due, now_of(tail)))
+        return false;
+    batch->count = count;
+    return true;
+}
+
 static enum hf_err copy_trail(struct tail *tail, struct progress *progress,
                               bool *is_done, struct hf_error *error)
 {
@@ -312,6 +357,7 @@ static enum hf_err copy_trail(struct tail *tail, struct progress *progress,
     const struct hf_epoch_info *store = &show_epoch.out.epoch;
     struct hf_follow *batch = &tail->follow;
     struct hf_sink *sink = batch->sink;
+    struct hf_audit_position sink_end;
 
     batch->count = 0;
     memcpy(show_epoch.cluster, progress->cluster, sizeof(show_epoch.cluster));
@@ -323,13 +369,21 @@ static enum hf_err copy_trail(struct tail *tail, struct progress *progress,
     if (!store->exists)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the store has not been used yet");
-    if (strcmp(progress->last.lineage, store->store_id) != 0)
+    if (is_shared(tail) || strcmp(progress->last.lineage, store->store_id) != 0)
         batch->has_sink_failed =
             sink->ops->last(sink, store->store_id, &progress->last, error);
     memcpy(progress->last.lineage, store->store_id, sizeof(store->store_id));
+    sink_end = progress->last;
     if (batch->has_sink_failed ||
         read_trail(tail, progress, store, is_done, error))
         return error->code;
+    if (is_shared(tail) && postpone_gap(tail, progress, &sink_end)) {
+        *is_done = false;
+        if (!batch->count)
+            return hf_error_set(
+                error, HF_ERR_UNAVAILABLE,
+                "this server lacks the next changes, which another may have");
+    }
     batch->has_sink_failed =
         batch->count &&
         sink->ops->append(sink, batch->rows, batch->count, error);
@@ -372,13 +426,16 @@ static enum hf_err copy_batch(struct tail *tail, struct progress *progress,
         count_rows(progress, follow);
         if (*is_done)
             progress->whole_at = began;
+        progress->was_whole |= *is_done;
         return HF_ERR_OK;
     }
     progress->last.lineage[0] = '\0';
     if (follow->has_sink_failed) {
         hf_follow_close_sink(follow);
-        for (size_t i = 0; i < tail->count; i++)
+        for (size_t i = 0; i < tail->count; i++) {
             tail->per_cluster[i].last.lineage[0] = '\0';
+            tail->per_cluster[i].gap_due.ns = 0;
+        }
     } else if (progress->cluster[0]) {
         (void)hf_error_wrap(error, "cluster %s", progress->cluster);
     }
@@ -464,37 +521,110 @@ static struct progress *wait_for_next_cluster(struct tail *tail)
     return progress;
 }
 
+/* Copy the next batch when it is due. Returns only those errors that retrying
+ * cannot fix. */
+static enum hf_err copy_next(struct tail *tail, struct hf_error *error)
+{
+    enum hf_err err = find_clusters(tail, error);
+    struct progress *progress = wait_for_next_cluster(tail);
+    struct hf_time began = now_of(tail);
+    bool is_done = false;
+    int64_t pause_ms;
+
+    if (!err)
+        err = copy_batch(tail, progress, &is_done, error);
+    snprintf(progress->trouble, sizeof(progress->trouble), "%s",
+             err ? error->text : "");
+    if (err == HF_ERR_USAGE || err == HF_ERR_DENIED || err == HF_ERR_DAMAGED ||
+        err == HF_ERR_CONFIG)
+        return err;
+    log_transition(&progress->last_error, err, error, "copying changes again");
+    pause_ms = err || is_done ? PAUSE_MS : 0;
+    if (pause_ms && is_shared(tail))
+        pause_ms = SHARED_PAUSE_MS;
+    /*
+     * If one of several clusters fails, extend its pause by twice the
+     * duration of the failed attempt. Otherwise its timeouts would leave
+     * little time for the other clusters.
+     */
+    if (err && tail->count > 1)
+        pause_ms += 2 * hf_span_to_ms_up(hf_time_since(now_of(tail), began));
+    progress->at = hf_time_add(
+        now_of(tail),
+        hf_span_ms(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS));
+    log_transition(&tail->last_metrics_error, write_metrics(tail, error), error,
+                   "writing metrics again");
+    return HF_ERR_OK;
+}
+
+/* Describe the cluster whose copy is furthest behind. */
+static void describe_progress(const struct tail *tail, struct hf_copier_in *to)
+{
+    *to = (struct hf_copier_in){.was_complete = true};
+    memcpy(to->sink, tail->audit->policy.audit, sizeof(to->sink));
+    for (size_t i = 0; i < tail->count; i++) {
+        const struct progress *progress = &tail->per_cluster[i];
+        int64_t ms =
+            hf_span_to_ms_up(hf_time_since(now_of(tail), progress->whole_at));
+
+        to->was_complete &= progress->was_whole;
+        if (ms > to->behind_ms)
+            to->behind_ms = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
+        if (progress->trouble[0])
+            memcpy(to->trouble, progress->trouble, sizeof(to->trouble));
+    }
+}
+
+/* Report to the arbiter, and switch to the sink that its policy names. */
+static void follow_policy(struct tail *tail)
+{
+    struct lockaudit *audit = tail->audit;
+    struct hf_audit_sinks sinks;
+    struct hf_copier_in report;
+    struct hf_error error;
+    enum hf_err err;
+
+    describe_progress(tail, &report);
+    err = lockaudit_report(audit, tail->transport, &report, &sinks, &error);
+    log_transition(&tail->last_report_error, err, &error,
+                   "the arbiter answers again");
+    if (err || strcmp(sinks.audit, audit->policy.audit) == 0)
+        return;
+    hf_follow_close_sink(&tail->follow);
+    audit->policy = sinks;
+    audit->sink = is_shared(tail) ? audit->policy.audit : tail->own_sink;
+    set_clusters(tail, "");
+    tail->map_at.ns = 0;
+}
+
+static void await_sink(struct tail *tail)
+{
+    for (follow_policy(tail); !tail->audit->sink; follow_policy(tail))
+        (void)poll(NULL, 0, SHARED_PAUSE_MS);
+}
+
+/* Copy for ever to the sink of the policy. Every error is retried, because the
+ * arbiter's check reports it, and a new policy or shard map may end it. */
+static _Noreturn void run_from_policy(struct tail *tail)
+{
+    for (;;) {
+        struct hf_error error;
+
+        await_sink(tail);
+        if (copy_next(tail, &error)) {
+            fprintf(stderr, "lockaudit: %s; trying again\n", error.text);
+            tail->map_at.ns = 0;
+            (void)poll(NULL, 0, SHARED_PAUSE_MS);
+        }
+    }
+}
+
 /* Copy until an error occurs that retrying cannot fix. */
 static enum hf_err run_for_ever(struct tail *tail, struct hf_error *error)
 {
     for (;;) {
-        enum hf_err err = find_clusters(tail, error);
-        struct progress *progress = wait_for_next_cluster(tail);
-        struct hf_time began = now_of(tail);
-        bool is_done = false;
-        int64_t pause_ms;
-
-        if (!err)
-            err = copy_batch(tail, progress, &is_done, error);
-        if (err == HF_ERR_USAGE || err == HF_ERR_DENIED ||
-            err == HF_ERR_DAMAGED || err == HF_ERR_CONFIG)
-            return err;
-        log_transition(&progress->last_error, err, error,
-                       "copying changes again");
-        pause_ms = err || is_done ? PAUSE_MS : 0;
-        /*
-         * If one of several clusters fails, extend its pause by twice the
-         * duration of the failed attempt. Otherwise its timeouts would leave
-         * little time for the other clusters.
-         */
-        if (err && tail->count > 1)
-            pause_ms +=
-                2 * hf_span_to_ms_up(hf_time_since(now_of(tail), began));
-        progress->at = hf_time_add(
-            now_of(tail),
-            hf_span_ms(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS));
-        log_transition(&tail->last_metrics_error, write_metrics(tail, error),
-                       error, "writing metrics again");
+        if (copy_next(tail, error))
+            return error->code;
     }
 }
 
@@ -516,9 +646,10 @@ enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error)
         .store = audit->store, .read_only = true, .keeps_order = true};
     struct tail tail = {.follow = {.sys = &audit->sys, .ask = ask_store},
                         .audit = audit,
+                        .own_sink = audit->sink,
                         .name =
                             audit->tail.name ? audit->tail.name : "default"};
-    enum hf_err err;
+    enum hf_err err = HF_ERR_OK;
 
     if (audit->is_json)
         return hf_error_set(
@@ -527,6 +658,10 @@ enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error)
     if (tail.name[strspn(tail.name, "abcdefghijklmnopqrstuvwxyz0123456789-")])
         return hf_error_set(error, HF_ERR_USAGE,
                             "--name: use only a-z, 0-9 and -");
+    if (audit->is_from_policy && (audit->tail.is_once || audit->cluster))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "--from-policy cannot be used with --once or --cluster");
     if (hf_open(&audit->sys, &options, &tail.transport, error))
         return error->code;
     set_clusters(&tail, audit->cluster ? audit->cluster : "");
@@ -538,6 +673,8 @@ enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error)
         err = hf_error_set(error, HF_ERR_USAGE,
                            "--cluster needs an arbiter, but the store is %s",
                            tail.transport->name);
+    else if (audit->is_from_policy)
+        run_from_policy(&tail);
     else if (audit->tail.is_once)
         err = run_once(&tail, error);
     else

@@ -214,6 +214,18 @@ static const struct hf_field POLICY_APPLY_out[] = {
                      out.policy.count, ALWAYS, change_fields),
     HF_FIELD_IGNORE_OTHERS,
 };
+static const struct hf_field COPIER_in[] = {
+    MEMBER("sink", in.copier.sink, TEXT, OPTIONAL),
+    MEMBER("was_complete", in.copier.was_complete, BOOL, OPTIONAL),
+    MEMBER("behind_ms", in.copier.behind_ms, U32, OPTIONAL),
+    MEMBER("copy_error", in.copier.trouble, TEXT, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field COPIER_out[] = {
+    MEMBER("audit", out.sinks.audit, TEXT, ALWAYS),
+    MEMBER("archive", out.sinks.archive, TEXT, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS,
+};
 static const struct hf_field NOTIFIER_in[] = {
     MEMBER("test", in.notifier.is_test, BOOL, OPTIONAL),
     MEMBER("undelivered", in.notifier.undelivered, TEXT, OPTIONAL),

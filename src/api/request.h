@@ -1167,6 +1167,21 @@ struct hf_advance_in {
 #define HF_NOTIFY_KEY "local/holdfast:servers/notify"
 enum { HF_WEBHOOK_SIZE = 1024 };
 
+/* The output of COPIER: the policy's settings of these names, or "". */
+enum { HF_SINK_URL_SIZE = 512 };
+struct hf_audit_sinks {
+    char audit[HF_SINK_URL_SIZE];
+    char archive[HF_SINK_URL_SIZE];
+};
+
+/* The input of COPIER. If `sink` is "", it reports nothing. */
+struct hf_copier_in {
+    char sink[HF_SINK_URL_SIZE]; /* one of struct hf_audit_sinks */
+    bool was_complete;           /* The sink had all changes `behind_ms` ago. */
+    uint32_t behind_ms;
+    char trouble[HF_ERROR_TEXT_MAX]; /* why the last attempt failed, or "" */
+};
+
 /* The input of NOTIFIER. */
 struct hf_notifier_in {
     bool is_test; /* The sender is not the service, so record nothing. */
@@ -1322,6 +1337,7 @@ struct hf_request {
         struct hf_advance_in advance;
         struct hf_policy_in policy;
         struct hf_notifier_in notifier;
+        struct hf_copier_in copier;
         struct hf_enrollment_in enrollment;
         /* The input of MAP_MOVE, which begins or finishes a change of the shard
          * map. The answer is NOT_HELD if the step no longer fits the cluster's
@@ -1383,6 +1399,7 @@ struct hf_request {
         struct hf_map_out maps;
         struct hf_quota_out quotas;
         struct hf_policy_out policy;
+        struct hf_audit_sinks sinks;
         char webhook[HF_WEBHOOK_SIZE]; /* NOTIFIER: a URL, or "" */
         struct hf_revocation revocation;
         struct hf_enrollment_out enrollment;

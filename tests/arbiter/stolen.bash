@@ -111,6 +111,7 @@ $map_status GET map map
 200 GET freezes freezes
 200 GET quotas quotas
 403 PUT policy policy
+403 PUT copier copier
 403 PUT notifier notifier
 403 POST revocations revocations {"identity":"cert:web1"}
 403 POST join-tokens join-tokens {"names":"*","uses":1,"ttl_ms":60000}

@@ -74,7 +74,7 @@ static void list_start(struct hf_op *op)
 }
 
 /*
- * An arbiter handles POLICY_APPLY, REVOKE and NOTIFIER itself
+ * An arbiter handles POLICY_APPLY, REVOKE, COPIER and NOTIFIER itself
  * (arbiter/policy/policy.c). They reach the core only if there is no arbiter.
  */
 static void arbiter_only_start(struct hf_op *op)
