@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The command "arbiter bootstrap", and the format of its join files.
+ * The command "arbiter bootstrap".
  *
  * A join file lists all servers, and contains the CAs with their private keys.
  * "arbiter bootstrap" writes one for each server, and "arbiter join" configures
@@ -11,165 +11,35 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
-#include "api/class.h"
 #include "arbiter/config/paths.h"
 #include "arbiter/net/tls_ca.h"
+#include "arbiter/setup/inherit.h"
 #include "base/file.h"
 
 enum { NAME_SIZE = 80 };
 
-/* ---- the join file ------------------------------------------------------- */
-
-/* Check the names of the cluster and its servers. They must be plain host
- * names, because they are written without quoting into URLs, YAML, and a file
- * that shells read. */
-enum hf_err arbiter_join_file_check(const struct arbiter_join_file *file,
-                                    struct hf_error *error)
-{
-    if (!file->is_added && file->server_count != 3 && file->server_count != 5)
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "a cluster has a name, and three or five servers");
-    if (!hf_is_host_name(file->cluster) || strlen(file->cluster) > 63)
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "\"%.80s\" cannot be the name of a cluster: use 1 "
-                            "to 63 letters, digits, dots and dashes",
-                            file->cluster);
-    for (size_t i = 0; i < file->server_count; i++) {
-        const char *server = file->servers[i];
-
-        if (!hf_is_host_name(server) || strlen(server) > 63)
-            return hf_error_set(error, HF_ERR_USAGE,
-                                "\"%.80s\" is not a host name or an IPv4 "
-                                "address, of up to 63 bytes",
-                                server);
-        for (size_t j = 0; j < i; j++)
-            if (strcasecmp(file->servers[j], server) == 0)
-                return hf_error_set(error, HF_ERR_USAGE,
-                                    "the server %s is named twice", server);
-    }
-    return HF_ERR_OK;
-}
-
-static const char *text_of(const struct hf_yaml_node *map, const char *name)
-{
-    const struct hf_yaml_node *node = hf_yaml_find(map, name);
-
-    return node && node->kind == HF_YAML_SCALAR ? node->text : "";
-}
-
-static bool read_classes(struct arbiter_join_file *file)
-{
-    const struct hf_yaml_node *map = hf_yaml_find(file->yaml.root, "classes");
-    struct hf_error ignored;
-
-    file->classes = map && map->kind == HF_YAML_MAP ? map->first : NULL;
-    for (const struct hf_yaml_node *at = file->classes; at; at = at->next) {
-        if (at->kind != HF_YAML_SCALAR ||
-            hf_class_check_name(at->name, &ignored))
-            return false;
-    }
-    return true;
-}
-
-static bool read_members(struct arbiter_join_file *file)
-{
-    const struct hf_yaml_node *root = file->yaml.root;
-    const struct hf_yaml_node *list =
-        root->kind == HF_YAML_MAP ? hf_yaml_find(root, "servers") : NULL;
-
-    if (!list || list->kind != HF_YAML_LIST ||
-        list->count > ARBITER_SERVERS_MAX)
-        return false;
-    file->cluster = text_of(root, "cluster");
-    file->is_added = strcmp(text_of(root, "added"), "true") == 0;
-    file->settings = text_of(root, "settings");
-    file->authority = text_of(root, "authority");
-    file->etcd_authority = text_of(root, "etcd_authority");
-    for (const struct hf_yaml_node *node = list->first; node;
-         node = node->next) {
-        if (node->kind != HF_YAML_SCALAR)
-            return false;
-        file->servers[file->server_count++] = node->text;
-        if (strcmp(node->text, text_of(root, "server")) == 0)
-            file->server = node->text;
-    }
-    return file->server && read_classes(file) &&
-           strstr(file->authority, "END PRIVATE KEY") &&
-           strstr(file->etcd_authority, "END PRIVATE KEY");
-}
-
-enum hf_err arbiter_join_file_read(struct arbiter_join_file *file,
-                                   const char *path, struct hf_error *error)
-{
-    struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
-    enum hf_err err;
-    int errnum;
-
-    errnum = hf_file_read(AT_FDCWD, path, &text);
-    if (errnum)
-        err = hf_error_set_errno(error, HF_ERR_CONFIG, errnum, "cannot read %s",
-                                 path);
-    else
-        err = hf_yaml_parse(&file->yaml, path, text.size ? text.data : "",
-                            text.size, error);
-    hf_tls_pem_clear(&text);
-    if (!err && (!read_members(file) || arbiter_join_file_check(file, error)))
-        err = hf_error_set(error, HF_ERR_CONFIG,
-                           "%s is not a whole file of arbiter bootstrap or add",
-                           path);
-    return err;
-}
-
-static void add_block(struct hf_buf *to, const char *name, const char *text)
-{
-    (void)hf_buf_printf(to, "%s: |\n", name);
-    while (*text) {
-        size_t size = strcspn(text, "\n");
-
-        (void)hf_buf_printf(to, "  %.*s\n", (int)size, text);
-        text += size + (text[size] == '\n');
-    }
-}
-
-void arbiter_join_file_print(const struct arbiter_join_file *file,
-                             const char *classes, struct hf_buf *to)
-{
-    (void)hf_buf_printf(to,
-                        "# For \"arbiter join\" on %s. It has the keys of the "
-                        "cluster: keep it secret.\n"
-                        "cluster: %s\nserver: %s\nservers:\n",
-                        file->server, file->cluster, file->server);
-    for (size_t i = 0; i < file->server_count; i++)
-        (void)hf_buf_printf(to, "  - %s\n", file->servers[i]);
-    if (file->is_added)
-        (void)hf_buf_add_str(to, "added: true\n");
-    if (file->settings)
-        add_block(to, "settings", file->settings);
-    if (classes)
-        (void)hf_buf_printf(to, "classes:\n%s", classes);
-    add_block(to, "authority", file->authority);
-    add_block(to, "etcd_authority", file->etcd_authority);
-}
-
-static enum hf_err write_file(const struct arbiter_join_file *file,
+static enum hf_err write_file(const struct arbiter_options *options,
+                              const struct arbiter_join_file *file,
                               const char *path, struct hf_error *error)
 {
     struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
-    int errnum;
+    enum hf_err err = HF_ERR_OK;
+    int errnum = 0;
 
-    arbiter_join_file_print(file, NULL, &text);
-    errnum = hf_file_write(AT_FDCWD, path, &text, 0600,
-                           HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
+    if (options->shards.clusters[0])
+        err = inherit_print_join_file(options, file, &text, error);
+    else
+        arbiter_join_file_print(file, NULL, &text);
+    if (!err && !options->is_dry_run)
+        errnum = hf_file_write(AT_FDCWD, path, &text, 0600,
+                               HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
     hf_tls_pem_clear(&text);
     return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                        "cannot write %s", path)
-                  : HF_ERR_OK;
+                  : err;
 }
-
-/* ---- the command --------------------------------------------------------- */
 
 /* If an earlier run has written the join file `path`, check that the file
  * describes the same cluster as `plan`. If `authority` and `etcd` are still
@@ -262,8 +132,8 @@ enum hf_err arbiter_bootstrap(const struct arbiter_options *options,
     plan.etcd_authority = etcd.data;
     for (size_t i = 0; i < count && !err; i++) {
         plan.server = servers[i];
-        if (!options->is_dry_run && access(paths[i], F_OK) != 0)
-            err = write_file(&plan, paths[i], error);
+        if (access(paths[i], F_OK) != 0)
+            err = write_file(options, &plan, paths[i], error);
         if (!err)
             printf("%s%s: copy it to %s, and there run: arbiter join %s\n",
                    options->is_dry_run ? "would write " : "", paths[i],

@@ -63,6 +63,8 @@ enum file {
     ARBITER_YAML,
     CLUSTERS_YAML,
     HOLDFAST_YAML,
+    AUDIT_ENV,
+    AUDIT_NETRC,
     /*
      * This file tells etcd to join an existing cluster instead of founding one,
      * and is written only if the cluster is running. The setting is not in
@@ -89,6 +91,8 @@ static const struct place {
     [ARBITER_YAML] = {ARBITER_CONFIG, 0644, ROOT, FIRST_LINE},
     [CLUSTERS_YAML] = {"/etc/holdfast/clusters.yaml", 0644, ROOT, FIRST_LINE},
     [HOLDFAST_YAML] = {"/etc/holdfast/holdfast.yaml", 0644, ROOT, ANY},
+    [AUDIT_ENV] = {ARBITER_AUDIT_ENV, 0600, ROOT, ANY},
+    [AUDIT_NETRC] = {ARBITER_AUDIT_NETRC, 0600, ARBITER, ANY},
     [STATE_ENV] = {ARBITER_ETCD_FOLDER "/state.env", 0644, ROOT, ANY},
     [ETCD_ENV] = {ARBITER_ETCD_ENV, 0644, ROOT, FIRST_LINE},
 };
@@ -113,6 +117,7 @@ struct join {
     bool is_new_member; /* this server must be added to the running cluster */
     /* The data here is that of a member that was removed. */
     bool has_old_data;
+    bool is_sealed; /* what the arbiter has said after its start */
     struct members members;
     struct hf_buf output; /* the output of the last program that was run */
 };
@@ -207,12 +212,22 @@ static void add_first_line(const struct join *join, struct hf_buf *to)
 
 static void add_arbiter_yaml(const struct join *join, struct hf_buf *to)
 {
-    (void)hf_buf_add_str(to, "store: etcd:");
-    add_servers(join, false, 2379, to);
-    (void)hf_buf_printf(to,
-                        "\nlisten:\n  - " SOCKET "\n  - https:0.0.0.0:7420\n"
-                        "address: %s:7420\n",
-                        join->plan.server);
+    if (join->plan.map[0]) {
+        (void)hf_buf_add_str(to, join->plan.map);
+    } else {
+        (void)hf_buf_add_str(to, "store: etcd:");
+        add_servers(join, false, 2379, to);
+        (void)hf_buf_add_str(to, "\n");
+    }
+    (void)hf_buf_add_str(to,
+                         "listen:\n  - " SOCKET "\n  - https:0.0.0.0:7420\n");
+    for (const char *at = join->plan.page; *at; at += strspn(at, "\n")) {
+        size_t size = strcspn(at, "\n");
+
+        (void)hf_buf_printf(to, "  %.*s\n", (int)size, at);
+        at += size;
+    }
+    (void)hf_buf_printf(to, "address: %s:7420\n", join->plan.server);
     (void)hf_buf_add_str(to, "etcd:\n  ca: " ETCD_CA "\n"
                              "  certificate: " CLIENT_PEM "\n"
                              "  key: " CLIENT_PEM "\n");
@@ -279,6 +294,8 @@ static enum hf_err compose_files(struct join *join, struct hf_error *error)
             add_first_line(join, &texts[i]);
     (void)hf_buf_add_str(&texts[ETCD_AUTHORITY], plan->etcd_authority);
     (void)hf_buf_add_str(&texts[AUTHORITY], plan->authority);
+    (void)hf_buf_add_str(&texts[AUDIT_ENV], plan->audit_env);
+    (void)hf_buf_add_str(&texts[AUDIT_NETRC], plan->audit_netrc);
     (void)hf_buf_add_str(&texts[HOLDFAST_YAML], "store: " SOCKET "\n");
     (void)hf_buf_add_str(&texts[STATE_ENV],
                          "ETCD_INITIAL_CLUSTER_STATE=existing\n");
@@ -565,6 +582,8 @@ static void add_present_members(const struct join *join, struct hf_buf *to)
 /* state.env is needed only by a member that has no data yet. */
 static bool is_needed(const struct join *join, enum file file)
 {
+    if (!join->texts[file].size)
+        return false;
     return file != STATE_ENV ||
            (join->is_running && (join->is_new_member || !has_data()));
 }
@@ -664,19 +683,23 @@ static enum hf_err try_promoting(void *context, struct hf_error *error)
         own->name);
 }
 
-static enum hf_err ask_arbiter(void *is_sealed, struct hf_error *error)
+static enum hf_err ask_arbiter(void *context, struct hf_error *error)
 {
     static const struct arbiter_options options = {.listen = SOCKET};
     struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW};
+    struct join *join = context;
     struct hf_transport *transport;
     struct hf_sys sys;
     enum hf_err err;
 
+    if (join->plan.map[0])
+        (void)snprintf(request.cluster, sizeof(request.cluster), "%s",
+                       join->plan.cluster);
     hf_sys_init_real(&sys);
     if (arbiter_connect(&options, &sys, &transport, error))
         return error->code;
     err = hf_call(&sys, transport, &request, error);
-    *(bool *)is_sealed = request.out.epoch.sealed;
+    join->is_sealed = request.out.epoch.sealed;
     transport->ops->close(transport);
     hf_request_clear(&request);
     if (err)
@@ -698,8 +721,6 @@ static void take_first_snapshot(struct join *join)
 
 static enum hf_err apply_changes(struct join *join, struct hf_error *error)
 {
-    bool is_sealed = true;
-
     if (write_files(join, error) ||
         (join->has_old_data && move_old_data(join, error)))
         return error->code;
@@ -719,9 +740,9 @@ static enum hf_err apply_changes(struct join *join, struct hf_error *error)
     if (members_await(try_promoting, join, "etcd to copy the data", WAIT_S,
                       error))
         return error->code;
-    if (members_await(ask_arbiter, &is_sealed, "the arbiter", WAIT_S, error))
+    if (members_await(ask_arbiter, join, "the arbiter", WAIT_S, error))
         return error->code;
-    if (!is_sealed)
+    if (!join->is_sealed)
         take_first_snapshot(join);
     return HF_ERR_OK;
 }
@@ -751,7 +772,7 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
     if (find_installed(join, error) || compose_files(join, error))
         return error->code;
     for (enum file i = 0; i < FILES; i++)
-        if (check_existing_file(join, i, error))
+        if (join->texts[i].size && check_existing_file(join, i, error))
             return error->code;
     /* Refuse to configure this machine for the first time while an arbiter is
      * running on it. That arbiter would keep granting locks from its old store,

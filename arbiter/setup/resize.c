@@ -12,8 +12,8 @@
 #include "arbiter/config/servers.h"
 #include "arbiter/net/tls_ca.h"
 #include "arbiter/setup/bootstrap.h"
+#include "arbiter/setup/inherit.h"
 #include "arbiter/setup/members.h"
-#include "arbiter/setup/policy_files.h"
 #include "arbiter/setup/program.h"
 #include "base/file.h"
 
@@ -134,8 +134,6 @@ static enum hf_err compose_join_file(struct resize *resize, struct hf_buf *to,
 {
     const struct arbiter_options *options = resize->options;
     struct hf_buf authority = HF_BUF_INIT(HF_YAML_BYTES_MAX);
-    struct hf_buf settings = HF_BUF_INIT(HF_YAML_BYTES_MAX);
-    struct hf_buf classes = HF_BUF_INIT(HF_YAML_BYTES_MAX);
     char cluster[64] = "";
     struct arbiter_join_file plan = {.cluster = cluster,
                                      .is_added = true,
@@ -143,28 +141,17 @@ static enum hf_err compose_join_file(struct resize *resize, struct hf_buf *to,
                                          resize->etcd_authority.data};
     enum hf_err err = HF_ERR_OK;
 
-    if (servers_are_fixed(options))
-        (void)hf_buf_printf(&settings, "arbiters: \"%s\"\n", options->arbiters);
     if (read_cluster_name(cluster, error) ||
         plan_servers(resize, &plan, error) ||
         check_name_resolves(resize, error) ||
         read_server_file(ARBITER_STATE "/tls/" HF_TLS_CA_FILE, &authority,
-                         error) ||
-        policy_files_print(options, &settings, &classes, error)) {
+                         error)) {
         err = error->code;
     } else {
         plan.authority = authority.data;
-        plan.settings = settings.data;
-        arbiter_join_file_print(&plan, classes.data, to);
-        if (settings.failed || classes.failed || to->failed)
-            err = hf_error_set(
-                error, HF_ERR_CONFIG,
-                "the policy does not fit into a join file of 64 KB; "
-                "remove classes or persons that are not needed");
+        err = inherit_print_join_file(options, &plan, to, error);
     }
     hf_tls_pem_clear(&authority);
-    hf_buf_clear(&settings);
-    hf_buf_clear(&classes);
     return err;
 }
 
