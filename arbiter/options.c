@@ -23,6 +23,7 @@ static const char *const usages[] = {
     "join FILE [--dry-run]",
     "add HOST [--dry-run]",
     "remove HOST [--dry-run]",
+    "export FOLDER [--dry-run]",
     NULL};
 
 static const enum hf_err errors[] = {HF_ERR_USAGE, HF_ERR_UNAVAILABLE,
@@ -39,7 +40,8 @@ const struct hf_tool arbiter_tool = {
              "makes the credentials of a client host. bootstrap prepares a "
              "cluster of three or five servers, "
              "and join sets up one of those servers. add prints the join file "
-             "for one more server, and remove takes a server out.",
+             "for one more server, and remove takes a server out. export "
+             "writes the present policy as files.",
     .manual = "arbiter(8)",
     .usages = usages,
     .options = rows,
