@@ -8,6 +8,7 @@
  */
 #include "arbiter/dispatch/route.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,6 +45,8 @@ static struct shard *by_key(struct shard_list *shards, struct shard *from,
     for (; from < shards->at + shards->count; from++) {
         const struct hf_map_config *config = &from->config;
 
+        if (hf_map_list_contains(request->missing, config->name))
+            continue;
         if (is_for_all(request))
             return from;
         /* While keys are being moved between clusters, a request that merges
@@ -137,6 +140,53 @@ static bool can_check_all_sessions(const struct shard_list *shards,
     return true;
 }
 
+/* Choose a shard for a request that any can answer. It should be up. Prefer the
+ * coord tier, because a cluster that was just added has no crontabs yet. */
+static struct shard *any_shard(struct shard_list *shards)
+{
+    struct shard *chosen = shards->at;
+
+    for (size_t i = 0; i < shards->count; i++) {
+        struct shard *shard = &shards->at[i];
+
+        if (probe_lacks_majority(shard->probe))
+            continue;
+        chosen = shard;
+        if (hf_map_list_contains(shard->config.map.coord, shard->config.name))
+            break;
+    }
+    return chosen;
+}
+
+/* If only some of a list's clusters are down, put those into request->missing.
+ * Error: UNAVAILABLE, if the request does not accept that. */
+static enum hf_err leave_out_missing(struct shard_list *shards,
+                                     struct hf_request *request,
+                                     struct hf_error *error)
+{
+    char missing[HF_MAP_LIST_SIZE] = "";
+    bool is_any_up = false;
+
+    for (struct shard *shard = shards->at;
+         (shard = by_key(shards, shard, request)); shard++) {
+        size_t size = strlen(missing);
+
+        if (probe_lacks_majority(shard->probe))
+            snprintf(missing + size, sizeof(missing) - size, "%s%s",
+                     size ? "," : "", shard->config.name);
+        else
+            is_any_up = true;
+    }
+    if (!is_any_up || !*missing)
+        return HF_ERR_OK;
+    if (!request->is_partial)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            HF_LIST_WOULD_LACK " %s: " PROBE_NO_MAJORITY,
+                            missing);
+    memcpy(request->missing, missing, sizeof(missing));
+    return HF_ERR_OK;
+}
+
 struct shard *route_request(struct shard_list *shards,
                             struct hf_request *request, struct hf_error *error)
 {
@@ -153,8 +203,14 @@ struct shard *route_request(struct shard_list *shards,
     request->is_foreign = request->session.id[0] && !of_session;
     if (request->is_foreign && !can_check_all_sessions(shards, error))
         return NULL;
-    if (shards->count == 1 || hf_request_row(request)->route == HF_ROUTE_ANY)
+    if (shards->count == 1)
         return shards->at;
+    if (hf_request_row(request)->route == HF_ROUTE_ANY)
+        return any_shard(shards);
+    if (route_is_merged(request) &&
+        hf_request_row(request)->effect != HF_EFFECT_WRITES &&
+        leave_out_missing(shards, request, error))
+        return NULL;
     if (kind == HF_REQUEST_ACQUIRE && has_other_map(shards, error))
         return NULL;
     shard = by_key(shards, shards->at, request);
@@ -304,6 +360,17 @@ static bool merge_answer(struct hf_request *sum, const struct hf_request *part,
     return hf_request_merge(sum, part);
 }
 
+static size_t count_asked(const struct shard_list *shards,
+                          const struct hf_request *request)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < shards->count; i++)
+        count +=
+            !hf_map_list_contains(request->missing, shards->at[i].config.name);
+    return count;
+}
+
 struct shard *route_to_next_shard(struct shard_list *shards,
                                   struct shard *shard,
                                   struct hf_request *request,
@@ -317,7 +384,7 @@ struct shard *route_to_next_shard(struct shard_list *shards,
     }
     if (!*sum)
         *sum = calloc(1, sizeof(**sum));
-    if (!*sum || !merge_answer(*sum, request, shards->count)) {
+    if (!*sum || !merge_answer(*sum, request, count_asked(shards, request))) {
         request->answer = HF_ANSWER_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM,
                            "out of memory for the list");

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "client/call.h"
@@ -98,13 +99,44 @@ void lockctl_address(const struct lockctl *ctl, struct hf_request *request)
                        ctl->options.cluster);
 }
 
+/* Whether the command only shows lists, so that a part of them is useful. */
+static bool is_view(const struct lockctl *ctl)
+{
+    const struct hf_command *command = ctl->opts.command;
+
+    return command &&
+           (command->id == LOCKCTL_LS || command->id == LOCKCTL_JOBS ||
+            command->id == LOCKCTL_QUOTA);
+}
+
+/* Asks for a whole list first, because another arbiter may reach all clusters.
+ */
+static enum hf_err call_for_view(struct lockctl *ctl,
+                                 struct hf_request *request,
+                                 struct hf_error *error)
+{
+    enum hf_err err;
+
+    request->is_partial = ctl->missing[0] != '\0';
+    err = hf_call(&ctl->sys, ctl->transport, request, error);
+    if (err && strstr(error->text, HF_LIST_WOULD_LACK)) {
+        hf_request_clear(request);
+        request->is_partial = true;
+        err = hf_call(&ctl->sys, ctl->transport, request, error);
+    }
+    if (!err && request->missing[0])
+        memcpy(ctl->missing, request->missing, sizeof(ctl->missing));
+    return err;
+}
+
 enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
                          struct hf_error *error)
 {
     enum hf_err err;
 
     lockctl_address(ctl, request);
-    err = hf_call(&ctl->sys, ctl->transport, request, error);
+    err = is_view(ctl) ? call_for_view(ctl, request, error)
+                       : hf_call(&ctl->sys, ctl->transport, request, error);
     if (!err && hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS) &&
         (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW ||
          request->kind == HF_REQUEST_RELEASE))

@@ -33,6 +33,8 @@ struct lockctl {
     /* The value of --since, in milliseconds before the start of the command;
      * one day by default. */
     int64_t since_ms;
+    /* The clusters that are down, and that the output therefore lacks. */
+    char missing[HF_MAP_LIST_SIZE];
     bool is_in_shell; /* `lockctl shell` runs this command. */
     bool is_quiet; /* Do not print notes about the store on standard error. */
 };

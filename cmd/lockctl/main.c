@@ -128,6 +128,11 @@ int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
         status = run(&ctl);
     if (!lockctl_flush(&ctl) && status == 0)
         status = hf_err_status(HF_ERR_UNAVAILABLE);
+    if (ctl.missing[0])
+        status = lockctl_failf(HF_ERR_UNAVAILABLE,
+                               "this list lacks cluster %s, which does not "
+                               "answer; see lockctl doctor",
+                               ctl.missing);
     lockctl_close(&ctl);
     hf_request_clear(&ctl.request);
     hf_buf_clear(&ctl.out);

@@ -123,6 +123,8 @@ const struct hf_field hf_wire_problem_fields[] = {
 
 #define CLASS MEMBER("class", class_name, TEXT, OPTIONAL)
 #define CLUSTER MEMBER("cluster", cluster, TEXT, OPTIONAL)
+#define PARTIAL MEMBER("partial", is_partial, BOOL, OPTIONAL)
+#define MISSING MEMBER("missing_clusters", missing, TEXT, OPTIONAL)
 #define TTL(at) MEMBER("ttl_ms", at.ttl_ms, I64, OPTIONAL)
 #define SESSION MEMBER("session", session.id, TEXT, OPTIONAL)
 #define SECRET MEMBER("secret", secret, HEX, OPTIONAL)
@@ -394,6 +396,7 @@ static const struct hf_field job_info_fields[] = {
 };
 static const struct hf_field JOB_LIST_in[] = {
     CLUSTER,
+    PARTIAL,
     MEMBER("prefix", key, TEXT, OPTIONAL),
     MEMBER("whole", whole, BOOL, OPTIONAL),
     MEMBER("search", in.jobs.search, TEXT, OPTIONAL),
@@ -404,6 +407,7 @@ static const struct hf_field JOB_LIST_in[] = {
     HF_FIELD_END,
 };
 static const struct hf_field JOB_LIST_out[] = {
+    MISSING,
     HF_FIELD_LIST_AS("jobs", struct hf_request, out.jobs.items, out.jobs.count,
                      ALWAYS, job_info_fields),
     MEMBER("more", out.jobs.more, BOOL, OPTIONAL),
@@ -492,11 +496,13 @@ static const struct hf_field APPROVE_in[] = {
 };
 static const struct hf_field FORCE_LIST_in[] = {
     CLUSTER,
+    PARTIAL,
     MEMBER("prefix", key, TEXT, OPTIONAL),
     MEMBER("all", in.force.all, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field FORCE_LIST_out[] = {
+    MISSING,
     HF_FIELD_LIST_AS("requests", struct hf_request, out.forces.items,
                      out.forces.count, ALWAYS, force_fields),
     MEMBER("more", out.forces.more, BOOL, OPTIONAL),
@@ -508,6 +514,7 @@ static const struct hf_field FORCE_LIST_out[] = {
 static const struct hf_field SHOW_in[] = {CLUSTER, HF_FIELD_END};
 static const struct hf_field LIST_in[] = {
     CLUSTER,
+    PARTIAL,
     MEMBER("prefix", key, TEXT, OPTIONAL),
     MEMBER("after", in.list.after, TEXT, OPTIONAL),
     MEMBER("limit", in.list.limit, U32, OPTIONAL),
@@ -516,6 +523,7 @@ static const struct hf_field LIST_in[] = {
     HF_FIELD_END,
 };
 static const struct hf_field LIST_out[] = {
+    MISSING,
     HOLDERS(out.records),
     WAITING(out.records),
     MEMBER("next", out.records.next, TEXT, OPTIONAL),
@@ -704,8 +712,9 @@ static const struct hf_field THAW_in[] = {
     HF_FIELD_END,
 };
 static const struct hf_field FREEZE_LIST_in[] = {
-    CLUSTER, MEMBER("for_key", key, TEXT, OPTIONAL), HF_FIELD_END};
+    CLUSTER, PARTIAL, MEMBER("for_key", key, TEXT, OPTIONAL), HF_FIELD_END};
 static const struct hf_field FREEZE_LIST_out[] = {
+    MISSING,
     HF_FIELD_LIST_AS("freezes", struct hf_request, out.freezes.items,
                      out.freezes.count, ALWAYS, freeze_fields),
     HF_FIELD_IGNORE_OTHERS,
@@ -728,8 +737,9 @@ static const struct hf_field quota_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field QUOTA_LIST_in[] = {
-    CLUSTER, MEMBER("prefix", key, TEXT, OPTIONAL), HF_FIELD_END};
+    CLUSTER, PARTIAL, MEMBER("prefix", key, TEXT, OPTIONAL), HF_FIELD_END};
 static const struct hf_field QUOTA_LIST_out[] = {
+    MISSING,
     HF_FIELD_LIST_AS("quotas", struct hf_request, out.quotas.items,
                      out.quotas.count, ALWAYS, quota_fields),
     MEMBER("more", out.quotas.more, BOOL, OPTIONAL),

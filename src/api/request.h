@@ -1289,6 +1289,10 @@ struct hf_request {
     /* For JOB_LIST and requests with HF_ROUTE_PREFIX: `key` is one whole key,
      * not a prefix. */
     bool whole;
+    /* For a list from several clusters: with `is_partial`, the arbiter leaves
+     * out those that it cannot reach, and names them in `missing`. */
+    bool is_partial;
+    char missing[HF_MAP_LIST_SIZE];
     struct hf_session_ref session;
     /* A session that was opened with a secret can be used only with that
      * secret. This keeps out other processes that have the same identity. All
