@@ -106,7 +106,7 @@ static bool is_view(const struct lockctl *ctl)
 
     return command &&
            (command->id == LOCKCTL_LS || command->id == LOCKCTL_JOBS ||
-            command->id == LOCKCTL_QUOTA);
+            command->id == LOCKCTL_HISTORY || command->id == LOCKCTL_QUOTA);
 }
 
 /* Asks for a whole list first, because another arbiter may reach all clusters.

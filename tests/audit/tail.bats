@@ -412,6 +412,10 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     sed "s|/usr/local/bin|$HF_BUILD|" "$HF_SRC/examples/holdfast-audit.service" >"$D/audit.service"
     systemd-analyze verify --man=no --recursive-errors=no "$D/audit.service" &>"$D/said"
     lacks "$D/said" audit.service
+    sed "s|/usr/local/bin|$HF_BUILD|" "$HF_SRC/examples/holdfast-archive.service" >"$D/archive.service"
+    cp "$HF_SRC/examples/holdfast-archive.timer" "$D/archive.timer"
+    systemd-analyze verify --man=no --recursive-errors=no "$D"/archive.{service,timer} &>"$D/said"
+    lacks "$D/said" archive.
 }
 
 @test "who reads the store if the sink is behind, and check reads only the sink" {

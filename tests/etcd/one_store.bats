@@ -103,10 +103,10 @@ refuses() {
     etcd_serve --etcd-state=state
     arbiter_stop
     printf '%s\n' "clusters: {main: 'etcd:$etcd_urls'}" 'tiers: {coord: [main]}' >map.yaml
-    refuses 'only other clusters' --config=map.yaml --etcd-state=state
-    mv state/etcd.json state/etcd-main.json
     arbiter_run --listen="unix:$socket" --classes=classes --config=map.yaml --etcd-state=state
     arbiter_stop
+    sed -i s/main/other/ map.yaml
+    refuses 'only other clusters' --config=map.yaml --etcd-state=state
     refuses 'remove state/etcd-main.json' --store="etcd:$etcd_urls" --etcd-state=state
 }
 

@@ -16,6 +16,7 @@
 #include "cli/user.h"
 #include "client/call.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cluster/move.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/main.h"
@@ -174,9 +175,10 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
  * arbiter's trail. If the earlier request for the current holds failed, `away`
  * is its error; otherwise `away` is NULL.
  */
-static enum hf_err read_past(struct lockctl *ctl, struct history *history,
-                             const struct hf_error *away,
-                             struct hf_error *error)
+static enum hf_err read_cluster(struct lockctl *ctl, struct history *history,
+                                const char *cluster,
+                                const struct hf_error *away,
+                                struct hf_error *error)
 {
     struct hf_spans spans = {.window.last_ms = INT64_MAX,
                              .wants_not_started = true};
@@ -184,7 +186,10 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
                                .sys = &ctl->sys,
                                .transport = ctl->transport,
                                .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
-                               .cluster = ctl->options.cluster,
+                               .cluster = cluster,
+                               .jobs = history->sums,
+                               .job_count = history->sum_count,
+                               .job_room = history->sum_count,
                                .is_whole = history->is_whole,
                                .from_ms = history->from_ms,
                                .last = history->wants_sums};
@@ -205,9 +210,38 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
     history->sum_count = source.job_count;
     history->first_ms = source.is_unused ? 0 : source.began_ms;
     history->from_ms = source.from_ms;
-    history->has_gaps |= source.may_lack_runs || !source.is_current;
+    history->has_gaps |=
+        err != HF_ERR_USAGE && (source.may_lack_runs || !source.is_current);
     hf_spans_clear(&spans);
     return err;
+}
+
+/* Like read_cluster, for each cluster that is up if the keys are in several. */
+static enum hf_err read_past(struct lockctl *ctl, struct history *history,
+                             const struct hf_error *away,
+                             struct hf_error *error)
+{
+    enum hf_err err =
+        read_cluster(ctl, history, ctl->options.cluster, away, error);
+    char name[HF_CLUSTER_NAME_SIZE];
+    struct hf_map_info info;
+    struct hf_error ignored;
+    int64_t first_ms = 0;
+
+    if (err != HF_ERR_USAGE || ctl->options.cluster ||
+        lockctl_map(ctl, "", &info, &ignored) || !info.config.clusters[0])
+        return err;
+    for (const char *names = info.config.clusters;
+         hf_map_next(&names, name, sizeof(name));) {
+        if (hf_map_list_contains(ctl->missing, name))
+            continue;
+        if (read_cluster(ctl, history, name, away, error))
+            return hf_error_wrap(error, "cluster %s", name);
+        if (history->first_ms && (!first_ms || history->first_ms < first_ms))
+            first_ms = history->first_ms;
+    }
+    history->first_ms = first_ms;
+    return HF_ERR_OK;
 }
 
 enum hf_err history_read_past(struct lockctl *ctl, struct history *history,

@@ -1,0 +1,203 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests that the operations of docs/scaling.md work with several clusters and arbiters, and
+# that configured work which is not done fails a check.
+load ../arbiter/arbiter
+load ../audit/clickhouse
+load ../monitoring/checks
+load etcd
+load shards
+
+teardown() {
+    [ -z "${paused-}" ] || kill -CONT "$paused"
+    house_kill
+    arbiter_teardown
+}
+
+stop_last() {
+    kill "${pids[-1]}"
+    wait "${pids[-1]}" || :
+}
+
+# Stops the member of cluster a until the test ends.
+pause_a() {
+    paused=$(pgrep -f -- "etcd .*$url_a")
+    kill -STOP "$paused"
+    doctor_says failure majority
+}
+
+start_tail() {
+    HOLDFAST_AUDIT='' lockaudit tail --from-policy 2>>"$D/tail.log" 3>&- &
+    pids+=($!)
+}
+
+@test "an arbiter keeps its state and its trail when it gets its first map" {
+    local before
+    start one --store="etcd:$url_a"
+    first_epoch a
+    before=$(token t/n/k)
+    lockaudit export | grep -F "$before"
+    stop_last
+    stat -c %i "$D/one.state/etcd.trail" >"$D/inode"
+    serve one 'a b' "$ENTITY_B"
+    [ ! -e "$D/one.state/etcd.json" ]
+    stat -c %i "$D/one.state/etcd-a.trail" | diff "$D/inode" -
+    move b
+    lockctl history --json t/n/k | grep -F "$before"
+}
+
+@test "a first map that leads to another store grants nothing" {
+    serve other a=b 'coord: [a]'
+    move a
+    start one --store="etcd:$url_a"
+    first_epoch a
+    token t/n/k
+    stop_last
+    fails 78 'another store' timeout 60 arbiter --config="$D/other.yaml" --listen="unix:$socket" \
+        --etcd-state="$D/one.state" --etcd-prefix="/$BATS_TEST_NUMBER/"
+}
+
+@test "an apply from stale files is refused, until they are replaced or the operator insists" {
+    serve one a 'coord: [a]'
+    move a
+    serve two a 'coord: [a]'
+    token t/n/k
+    use one
+    echo 'max_run: 1h' >"$D/one.classes/pay.yaml"
+    lockctl policy apply
+    use two
+    echo 'max_run: 2h' >"$D/two.classes/extra.yaml"
+    fails 78 'arbiter export' lockctl policy apply
+    stop_last
+    serve two a 'coord: [a]'
+    fails 0 'class  pay' lockctl policy apply --dry-run --force
+    fails 78 'another server' lockctl policy apply
+
+    arbiter export "$D/present" --config="$D/two.yaml" --etcd-state="$D/two.state"
+    rm "$D"/two.classes/*
+    cp "$D"/present/classes.d/* "$D/two.classes"
+    fails 0 'is the same' lockctl policy apply
+    echo 'max_run: 2h' >"$D/two.classes/extra.yaml"
+    lockctl policy apply
+
+    use one
+    fails 78 'another server' lockctl policy apply
+    lockctl policy apply --force
+    echo 'max_run: 3h' >"$D/one.classes/pay.yaml"
+    lockctl policy apply
+}
+
+@test "snapshots, drills and lists cover the clusters that are up, name the others, and fail" {
+    local name url
+    serve one 'a b' 'coord: [b], entity: [a], entity_keys: [e/]'
+    move a b
+    export HOLDFAST_CLUSTERS=$D/clusters.yaml PATH=${etcdctl%/*}:$PATH
+    mkdir "$D/saved" "$D/stamps"
+    for name in a b; do
+        url=url_$name
+        echo "$name: {snapshots: $D/saved, longest_ttl: 1m, prefix: /$BATS_TEST_NUMBER/, members: {"
+        "$etcdctl" --endpoints="${!url}" member list |
+            awk -F', ' '{ printf "  %s: {peer: \"%s\", client: \"%s\", data: /none}}}\n", $3, $4, $5 }'
+    done | install -m 644 /dev/stdin "$HOLDFAST_CLUSTERS"
+    token t/n/ran
+    token e/n/ran
+    take 201 t/n/k
+    take 201 e/n/k
+    lockctl cluster snapshot --stamps="$D/stamps"
+    rm "$D/stamps/snapshot.stamp"
+    [ "$(lockctl history | grep -o '[te]/n/[a-z]*' | sort | xargs)" = 'e/n/k e/n/ran t/n/k t/n/ran' ]
+    lockctl jobs --json | grep t/n/ran | grep e/n/ran
+
+    # A packaged server lists only its own cluster.
+    tail -n 2 "$HOLDFAST_CLUSTERS" | install -m 644 /dev/stdin "$D/own.yaml"
+    HOLDFAST_CLUSTERS=$D/own.yaml lockctl cluster snapshot
+    HOLDFAST_CLUSTERS=$D/own.yaml fails 64 'choose one with --cluster' lockctl cluster restore --yes
+
+    rm -r "$D"/saved/*/snapshots
+    pause_a
+    fails 69 'failed for cluster a' lockctl cluster snapshot --stamps="$D/stamps"
+    [ ! -e "$D/stamps/snapshot.stamp" ]
+    fails 69 'failed for cluster a' lockctl cluster drill
+    [[ $output == *'drill     passed'*'cluster   b'* ]]
+    fails 69 'lacks cluster a' lockctl ls
+    [[ $output == *t/n/k* ]]
+    for name in jobs history; do
+        fails 69 'lacks cluster a' lockctl $name
+        [[ $output == *t/n/ran* ]]
+    done
+    answers 503 GET /v1/locks
+    answers 200 GET '/v1/force?partial=true' | grep -F '"missing_clusters":"a"'
+    token t/n/free
+}
+
+@test "with several clusters, an advance needs --cluster, and init keeps the name in the map" {
+    serve one 'a b' 'coord: [a]'
+    fails 64 'cannot get the name a' lockctl cluster init a --cluster=b --yes
+    move a b
+    fails 64 'choose one with --cluster' lockctl epoch advance --reason=x --yes
+}
+
+@test "the join files of a second cluster have the map, the page and the policy" {
+    serve one a 'coord: [a]'
+    echo "audit: $D/copy.db" >>"$D/one.yaml"
+    move a
+    stop_last
+    serve one 'a b' "$ENTITY_B"
+    cd "$D"
+    set -- e1 e2 e3 --config=one.yaml --etcd-state=one.state --listen=http:127.0.0.1:7421
+    fails 78 'has no cluster west' arbiter bootstrap west "$@"
+    arbiter bootstrap b "$@"
+    grep -F "audit: \"$D/copy.db\"" e2.join
+    grep -F -- '- http:127.0.0.1:7421' e2.join
+    grep -F "{a: \"etcd:$url_a\", b: \"etcd:https://e1:2379," e2.join
+    grep -E '^  (clusters|tiers):' e2.join >map.yaml
+    arbiter --check --config=map.yaml --classes=one.classes
+}
+
+# The three failures are in one test, because each takes a minute.
+@test "a stalled move, a tailer that is off and a copy that is behind fail their checks" {
+    local session
+    has_grants() { [ "$(lockaudit export | grep -c '"granted"')" = "$1" ]; }
+    house_start 18
+    serve old a 'coord: [a]'
+    move a
+    start_tail
+    printf '%s\n' "audit: $HOLDFAST_AUDIT" "archive: $D/archive" >>"$D/old.yaml"
+    lockctl policy apply
+    take 201 e/n/k
+    session=$(member session)
+    within 60 has_grants 1
+    touch "$D/archive"
+    run lockaudit archive --from-policy
+    reported failure archive 'was not archived'
+    rm "$D/archive"
+    mkdir "$D/archive"
+    lockaudit archive --from-policy
+    lockaudit verify "$D/archive"
+    doctor_says ok archive
+
+    house_kill
+    token t/n/meanwhile
+    serve new 'a b' "$ENTITY_B"
+    first_epoch b
+    lockctl cluster move --yes 2>"$D/said" 3>&- &
+    pids+=($!)
+    within 60 grep 'waiting until' "$D/said"
+    stop_last
+    doctor_says warning move
+    reported failure move unfinished
+    reported failure audit 'is not running'
+    use old
+    reported failure audit ClickHouse
+
+    use new
+    start_tail
+    house_start 18
+    answers 204 DELETE "/v1/sessions/$session"
+    move
+    token e/n/k
+    doctor_says ok move
+    doctor_says ok audit
+    within 60 has_grants 3
+    lockaudit check | grep 'gaps 0'
+}
