@@ -66,18 +66,17 @@ static bool is_state_in_use(const struct arbiter_options *options,
 /*
  * Return whether the arbiter has a shard map, but a state file from the time
  * without one. If so, `cluster` gets the present name of that file's cluster:
- * this server's own, or else the only one of the coord tier. The etcd store
- * notices if that is wrong, as it does after a change of the setting "store".
+ * this server's own, or else the only one in the map. We do not guess among
+ * several, because the state of one cluster would seal another.
  */
 static bool has_unnamed_state(const struct arbiter_options *options,
                               char cluster[HF_CLUSTER_NAME_SIZE])
 {
     const char *names = options->shards.clusters;
-    const char *coord = options->shards.map.coord;
     int own = servers_own_cluster(options);
     char path[PATH_MAX];
 
-    if (!*names || !options->etcd_state || (own < 0 && strchr(coord, ',')))
+    if (!*names || !options->etcd_state || (own < 0 && strchr(names, ',')))
         return false;
     for (int i = 0; *names; i++) {
         char name[HF_CLUSTER_NAME_SIZE];
@@ -87,7 +86,7 @@ static bool has_unnamed_state(const struct arbiter_options *options,
                  name);
         if (access(path, F_OK) == 0)
             return false;
-        if (own < 0 ? strcmp(name, coord) == 0 : i == own)
+        if (own < 0 || i == own)
             memcpy(cluster, name, sizeof(name));
     }
     snprintf(path, sizeof(path), "%s/etcd.json", options->etcd_state);

@@ -39,21 +39,20 @@ start_tail() {
     lockaudit export | grep -F "$before"
     stop_last
     stat -c %i "$D/one.state/etcd.trail" >"$D/inode"
-    serve one 'a b' "$ENTITY_B"
+    serve one a 'coord: [a]'
     [ ! -e "$D/one.state/etcd.json" ]
     stat -c %i "$D/one.state/etcd-a.trail" | diff "$D/inode" -
-    move b
+    move
     lockctl history --json t/n/k | grep -F "$before"
 }
 
-@test "a first map that leads to another store grants nothing" {
-    serve other a=b 'coord: [a]'
-    move a
+@test "an arbiter does not guess which of several clusters it has served" {
+    serve other 'a b' 'coord: [b]'
     start one --store="etcd:$url_a"
     first_epoch a
     token t/n/k
     stop_last
-    fails 78 'another store' timeout 60 arbiter --config="$D/other.yaml" --listen="unix:$socket" \
+    fails 78 'Several clusters' timeout 60 arbiter --config="$D/other.yaml" --listen="unix:$socket" \
         --etcd-state="$D/one.state" --etcd-prefix="/$BATS_TEST_NUMBER/"
 }
 
@@ -185,9 +184,9 @@ start_tail() {
     within 60 grep 'waiting until' "$D/said"
     stop_last
     doctor_says warning move
-    reported failure move unfinished
     reported failure audit 'is not running'
     use old
+    reported failure move unfinished
     reported failure audit ClickHouse
 
     use new
@@ -199,5 +198,6 @@ start_tail() {
     doctor_says ok move
     doctor_says ok audit
     within 60 has_grants 3
-    lockaudit check | grep 'gaps 0'
+    lockaudit check
+    [[ $(lockaudit export) != *'"missed"'* ]]
 }

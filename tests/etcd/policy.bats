@@ -50,20 +50,20 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
 
     # The new class file would give the jobs of this class another key. That must be refused
     # while a job holds the old key, because the same job could then start a second time.
-    exits 75 't/n/first is in use' lockctl policy apply --dry-run
-    exits 75 't/n/first is in use' lockctl policy apply
+    exits 75 't/n/first is in use' lockctl policy apply --force --dry-run
+    exits 75 't/n/first is in use' lockctl policy apply --force
     exits 0 t/n/first lockctl class show pay
     echo '{key: t/n/first, wait: {max: 1h}}' >two.classes/pay.yaml
 
     # Apply a policy that is too large for one record, and then a small one again.
     echo 'reserves: [tax/*]' >two.classes/tax.yaml
     for i in {1..200}; do echo '{}' >two.classes/class-$i.yaml; done
-    lockctl policy apply >/dev/null
+    lockctl policy apply --force >/dev/null
     [ -n "$(stored part-01)" ]
     use one
     within 30 has_metric 'holdfast_policy_version 2'
     exits 77 'reserved for class tax' lockrun --key=tax/n/k -- true
-    lockctl policy apply >/dev/null
+    lockctl policy apply --force >/dev/null
     [ -z "$(stored part-01)" ]
     stored head | grep -F "\"version\":3,\"by\":\"unix:$UID\"" | grep -F 'class class-1: absent'
 

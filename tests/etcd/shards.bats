@@ -366,7 +366,7 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
     lockctl freeze e/ --until=1h --reason=first
     serve two 'a b' "$ENTITY_B"
     first_epoch b
-    lockctl policy apply
+    lockctl policy apply --force
     fails 64 'not every cluster has the freeze of e/' lockctl cluster move --yes
     lockctl freeze e/ --until=1h --reason=again
     move
@@ -395,7 +395,7 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
     echo 'persons: {alice: [unix:daemon], bob: [unix:games]}' >>"$D/new.yaml"
     start new --config="$D/new.yaml"
     first_epoch b
-    lockctl policy apply
+    lockctl policy apply --force
     lockctl cluster move --yes >"$D/move" 2>&1 3>&- &
     mover=$! pids+=($!)
     within 30 grep 'waiting until' "$D/move"
