@@ -216,7 +216,7 @@ restore_onto_survivor() {
     job_ends_well
     at b lockctl policy apply
     mv pay.yaml classes
-    at a lockctl policy apply
+    at a lockctl policy apply --force
     on web1 lockrun --class=pay --key=t/n/other -- true
 }
 
