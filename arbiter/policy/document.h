@@ -41,6 +41,9 @@ struct policy_document {
     bool omits_persons;
     bool omits_readers;
     bool omits_notify;
+    bool omits_audit;
+    bool omits_archive;
+    struct hf_audit_sinks sinks;
     /* The setting "notify", or "". It is a secret. */
     char webhook[HF_WEBHOOK_SIZE];
     struct arbiter_access access;
@@ -51,6 +54,9 @@ struct policy_document {
     /* The largest ttl.max of any class since the arbiter started. This is saved
      * only in the state file, not in the store. */
     int64_t ttl_max_ms;
+    /* Another server has applied this policy, and our files differed from it.
+     * This too is saved only in the state file. */
+    bool has_stale_files;
 };
 
 /* The JSON format of a document, for hf_field_encode. */

@@ -62,6 +62,8 @@ struct policy {
     struct hf_request reload;
     bool wants_reload;
     struct notifier_report notifier;
+    struct copier_report audit;
+    struct copier_report archive;
 
     /* The stage of the current round. A round reads the head record, reads the
      * new revocations and all parts if the head has changed, and may then write
@@ -116,6 +118,7 @@ struct policy {
     /* the largest ttl.max of any class since the arbiter started */
     int64_t ttl_max_ms;
     int64_t saved_ttl_max_ms; /* ttl_max_ms from the arbiter's previous run */
+    bool has_stale_files;     /* as in struct policy_document */
     bool is_unsaved;
     bool is_saving;
 };
@@ -187,6 +190,7 @@ static void save_state_file(struct policy *policy, bool blocks)
     if (!policy->file)
         return;
     copy.ttl_max_ms = policy->ttl_max_ms;
+    copy.has_stale_files = policy->has_stale_files;
     (void)hf_field_encode(policy_document_fields, &copy, &text);
     policy->file->ops->start_write(policy->file, &text);
     policy->is_saving = true;
@@ -268,12 +272,22 @@ static void publish_classes(struct policy *policy)
     policy->classes.known.ttl_max_ms = policy_ttl_max_ms(policy);
 }
 
+static struct copier_report empty_report(const struct arbiter_context *context)
+{
+    return (struct copier_report){.at = context->now,
+                                  .complete_at = context->now};
+}
+
 /* Put `from` into force. Clears `from`. */
 static void install_policy(struct policy *policy, struct policy_document *from)
 {
     struct policy_document *current = &policy->current;
     struct policy_document old = *current;
 
+    if (strcmp(old.sinks.audit, from->sinks.audit) != 0)
+        policy->audit = empty_report(policy->context);
+    if (strcmp(old.sinks.archive, from->sinks.archive) != 0)
+        policy->archive = empty_report(policy->context);
     *current = *from;
     *from = old;
     policy_document_clear(from);
@@ -345,6 +359,63 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
     return HF_ERR_OK;
 }
 
+static bool has_same_rules(const struct policy_document *a,
+                           const struct policy_document *b)
+{
+    struct hf_policy_out changes = {0};
+    bool is_same = policy_document_compare(a, b, &changes) && !changes.count;
+
+    free(changes.items);
+    return is_same;
+}
+
+/* We are about to adopt `adopted` from the store. Note whether our files have
+ * its rules, because later we could not tell what they lack from an edit. */
+static void note_stale_files(struct policy *policy,
+                             const struct policy_document *adopted)
+{
+    struct policy_document files = {0};
+    struct hf_error ignored;
+
+    if (policy->current.version && has_same_rules(&policy->current, adopted))
+        return;
+    policy->has_stale_files = true;
+    if (!read_files(policy, &files, &ignored)) {
+        /* An apply cannot undo these two by leaving them out. */
+        files.access.has_proxies |= arbiter_access_is_set(&adopted->access);
+        if (files.omits_notify)
+            memcpy(files.webhook, adopted->webhook, sizeof(files.webhook));
+        policy->has_stale_files = !has_same_rules(adopted, &files);
+    }
+    policy_document_clear(&files);
+}
+
+/* Refuse an apply that may undo another server's. An apply without changes
+ * shows that the files are current again. */
+static enum hf_err check_files_are_current(struct policy *policy,
+                                           const struct hf_request *apply,
+                                           struct hf_error *error)
+{
+    if (!policy->has_stale_files)
+        return HF_ERR_OK;
+    if (!apply->out.policy.count) {
+        policy->has_stale_files = false;
+        policy->is_unsaved = true;
+    } else if (!apply->in.policy.force) {
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "policy %" PRIu64
+            " was applied on another server, and this server's files may undo "
+            "it, so nothing was changed. "
+            "Get the present files with \"arbiter export FOLDER\", and install "
+            "and apply them before you edit them; "
+            "or see the changes with --dry-run --force, and insist with "
+            "--force",
+            policy->current.version);
+    }
+    return HF_ERR_OK;
+}
+
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
 {
     struct policy_document next = {0};
@@ -373,6 +444,8 @@ static enum hf_err set_up(struct policy *policy,
 
     policy->saved_ttl_max_ms = current->ttl_max_ms;
     current->ttl_max_ms = 0;
+    policy->has_stale_files = current->has_stale_files;
+    current->has_stale_files = false;
     if (!err && !policy->context->is_on_etcd)
         err = policy_reload(policy, error);
     /* Start with the saved policy if the files have an error. Otherwise a typo
@@ -430,6 +503,7 @@ enum hf_err policy_open(const struct arbiter_context *context,
     policy->revocations_file = files->revocations;
     policy->revocations = revocations_new(context);
     policy->notifier.at = context->now;
+    policy->audit = policy->archive = empty_report(context);
     policy->head_hash = HEAD_UNREAD;
     policy->classes.known.list = policy->classes.list;
     hf_buf_init(&policy->text, POLICY_BYTES_MAX);
@@ -776,6 +850,8 @@ static enum hf_err decide_after_read(struct policy *policy,
     if (applies) {
         hf_request_clear(request);
         request->out.policy = out;
+        if (!err)
+            err = check_files_are_current(policy, request, error);
     } else {
         free(out.items);
     }
@@ -863,6 +939,7 @@ static enum hf_err handle_parts(struct policy *policy,
     if (policy->context->is_on_etcd && stored.at_ms > policy->current.at_ms) {
         if (policy_document_decode(&policy->text, &copy, error))
             return error->code;
+        note_stale_files(policy, &copy);
         install_policy(policy, &copy);
     }
     /* If the arbiter has its own database, its class files always override the
@@ -935,6 +1012,8 @@ static enum hf_err handle_answer(struct policy *policy, struct hf_error *error)
         return HF_ERR_OK;
     }
     if (policy->stage == POLICY_WRITE) {
+        if (policy->serving && policy->serving->kind == HF_REQUEST_POLICY_APPLY)
+            policy->has_stale_files = false;
         if (policy->next.at_ms > policy->current.at_ms)
             install_policy(policy, &policy->next);
         finish_round(policy, NULL);
@@ -1077,9 +1156,46 @@ const struct notifier_report *policy_notifier(const struct policy *policy)
     return &policy->notifier;
 }
 
+static void note_copier(struct copier_report *report, const char *sink,
+                        const struct hf_copier_in *in, struct hf_time now)
+{
+    if (!*sink || strcmp(sink, in->sink) != 0)
+        return;
+    report->at = now;
+    if (in->was_complete)
+        report->complete_at.ns = now.ns - hf_span_ms(in->behind_ms).ns;
+    memcpy(report->trouble, in->trouble, sizeof(report->trouble));
+}
+
+static void answer_copier(struct policy *policy, struct hf_request *request)
+{
+    const struct hf_audit_sinks *sinks = &policy->current.sinks;
+    struct hf_time now = policy->context->now;
+
+    note_copier(&policy->audit, sinks->audit, &request->in.copier, now);
+    note_copier(&policy->archive, sinks->archive, &request->in.copier, now);
+    request->out.sinks = *sinks;
+    request->answer = HF_ANSWER_DONE;
+    hf_request_push(&policy->answered, request);
+}
+
+const struct copier_report *policy_audit(const struct policy *policy)
+{
+    return &policy->audit;
+}
+
+const struct copier_report *policy_archive(const struct policy *policy)
+{
+    return &policy->archive;
+}
+
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard)
 {
+    if (request->kind == HF_REQUEST_COPIER) {
+        answer_copier(policy, request);
+        return true;
+    }
     if (request->kind == HF_REQUEST_NOTIFIER) {
         answer_notifier(policy, request);
         return true;
