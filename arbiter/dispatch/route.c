@@ -158,6 +158,14 @@ static struct shard *any_shard(struct shard_list *shards)
     return chosen;
 }
 
+static void add_name(char list[HF_MAP_LIST_SIZE], const struct shard *shard)
+{
+    size_t size = strlen(list);
+
+    snprintf(list + size, HF_MAP_LIST_SIZE - size, "%s%s", size ? "," : "",
+             shard->config.name);
+}
+
 /* If only some of a list's clusters are down, put those into request->missing.
  * Error: UNAVAILABLE, if the request does not accept that. */
 static enum hf_err leave_out_missing(struct shard_list *shards,
@@ -169,11 +177,8 @@ static enum hf_err leave_out_missing(struct shard_list *shards,
 
     for (struct shard *shard = shards->at;
          (shard = by_key(shards, shard, request)); shard++) {
-        size_t size = strlen(missing);
-
         if (probe_lacks_majority(shard->probe))
-            snprintf(missing + size, sizeof(missing) - size, "%s%s",
-                     size ? "," : "", shard->config.name);
+            add_name(missing, shard);
         else
             is_any_up = true;
     }
@@ -185,6 +190,25 @@ static enum hf_err leave_out_missing(struct shard_list *shards,
                             missing);
     memcpy(request->missing, missing, sizeof(missing));
     return HF_ERR_OK;
+}
+
+/* A cluster that is down or sealed must not keep the lists of the hosts from
+ * the others, which would call all hosts silent. Nor is that an error of each
+ * host: the cluster calls none silent meanwhile, and gets the next list. */
+static void leave_out_unserving(struct shard_list *shards,
+                                struct hf_request *request)
+{
+    bool is_any_serving = false;
+    struct hf_error why;
+
+    for (size_t i = 0; i < shards->count; i++) {
+        if (probe_check(shards->at[i].probe, false, &why))
+            add_name(request->missing, &shards->at[i]);
+        else
+            is_any_serving = true;
+    }
+    if (!is_any_serving)
+        request->missing[0] = '\0';
 }
 
 struct shard *route_request(struct shard_list *shards,
@@ -211,6 +235,8 @@ struct shard *route_request(struct shard_list *shards,
         hf_request_row(request)->effect != HF_EFFECT_WRITES &&
         leave_out_missing(shards, request, error))
         return NULL;
+    if (kind == HF_REQUEST_CRON_SYNC)
+        leave_out_unserving(shards, request);
     if (kind == HF_REQUEST_ACQUIRE && has_other_map(shards, error))
         return NULL;
     shard = by_key(shards, shards->at, request);

@@ -340,9 +340,7 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
     move a b
     "$etcdctl" --endpoints="$url_a" del --prefix "/$BATS_TEST_NUMBER/"
     within 30 eval '! lockrun --key=t/n/k -- true'
-    run syncs t/n e/n
-    echo "$output"
-    [[ $status != 0 && $output == *'cluster a'* ]]
+    within 30 syncs t/n e/n
     [ "$(states --cluster=b)" = 'e/n/k new' ]
 }
 
