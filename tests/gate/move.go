@@ -49,9 +49,6 @@ func (c *cluster) restartWithMap(a *host) {
 	check(os.WriteFile(state+".yaml", fmt.Appendf(must(os.ReadFile("/run/arbiter.yaml")),
 		"clusters: {%s}\ntiers: {%s}\n", clusters, tiers), 0o600))
 	a.daemon.end(unix.SIGTERM)
-	if c.shard == nil {
-		check(os.Rename(state+"/etcd.json", state+"/etcd-gate.json"))
-	}
 	c.startArbiterWith(a, "--config="+state+".yaml")
 }
 
