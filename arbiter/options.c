@@ -40,8 +40,8 @@ const struct hf_tool arbiter_tool = {
              "makes the credentials of a client host. bootstrap prepares a "
              "cluster of three or five servers, "
              "and join sets up one of those servers. add prints the join file "
-             "for one more server, and remove takes a server out. export "
-             "writes the present policy as files.",
+             "for one more server, and remove takes a server out. export saves "
+             "the policy.",
     .manual = "arbiter(8)",
     .usages = usages,
     .options = rows,
