@@ -22,7 +22,7 @@
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_show.h"
 #include "cmd/lockctl/cluster/left_out.h"
-#include "cmd/lockctl/cluster/move.h"
+#include "cmd/lockctl/cluster/map.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"

@@ -14,8 +14,6 @@
  * its epoch, so that the tokens of those keys keep rising. An advance ends all
  * holds. So in such a cluster, Begin and Drain apply to all keys.
  */
-#include "cmd/lockctl/cluster/move.h"
-
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -26,6 +24,7 @@
 #include "client/job/job_move.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
+#include "cmd/lockctl/cluster/map.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/freeze.h"
@@ -65,21 +64,6 @@ static enum hf_err send_request(struct move *move,
     if (!lockctl_call(move->ctl, request, &move->error))
         return HF_ERR_OK;
     return hf_error_wrap(&move->error, "cluster %s", cluster->name);
-}
-
-enum hf_err lockctl_map(struct lockctl *ctl, const char *cluster,
-                        struct hf_map_info *info, struct hf_error *error)
-{
-    struct hf_request request = {.kind = HF_REQUEST_MAP_SHOW};
-    enum hf_err err;
-
-    memset(info, 0, sizeof(*info));
-    (void)snprintf(request.cluster, sizeof(request.cluster), "%s", cluster);
-    err = lockctl_call(ctl, &request, error);
-    if (!err && request.out.maps.count)
-        *info = request.out.maps.items[0];
-    hf_request_clear(&request);
-    return err;
 }
 
 static enum hf_err read_cluster(struct move *move, struct cluster *cluster)

@@ -16,7 +16,7 @@
 #include "cli/user.h"
 #include "client/call.h"
 #include "cmd/lockctl/call.h"
-#include "cmd/lockctl/cluster/move.h"
+#include "cmd/lockctl/cluster/map.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/main.h"

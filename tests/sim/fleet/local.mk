@@ -5,6 +5,7 @@ if HAVE_ETCD
 FLEET_OBJS = $(call objects,tests/sim/etcd/*.c tests/sim/fleet/*.c)
 # The objects of the real `lockctl jobs`. tools.c replaces the rest of lockctl.
 FLEET_TOOLS = $(addprefix obj/cmd/lockctl/,locks/hold.o report/history_reader.o \
+	cluster/map.o \
 	report/refused.o jobs/jobs.o jobs/name.o jobs/reader.o)
 FLEET_LIBS = $(FLEET_TOOLS) obj/libhf_fsm.a \
 	obj/libhf_node.a src/audit/libhf_audit.a $(HF_LOCAL_LIBS) \
