@@ -15,10 +15,6 @@
 #include "arbiter/net/tls_name.h"
 #include "base/fnv.h"
 
-/* For this long a client can resume its TLS session, which halves the cost of a
- * new connection. Its certificate must still be valid when it resumes. */
-enum { RESUME_SECONDS = 3600 };
-
 /*
  * One call into OpenSSL may read from the socket this many times. OpenSSL
  * returns only when it has application data or the socket is empty. Without
@@ -180,9 +176,21 @@ static bool exclude_slow_groups(SSL_CTX *context)
            SSL_CTX_set1_groups_list(context, "P-256:P-384:P-521") == 1;
 }
 
+/* If the server's certificate has no chain, OpenSSL builds and verifies one in
+ * each handshake. Do that once. */
+static void complete_chain(SSL_CTX *context)
+{
+    STACK_OF(X509) *chain = NULL;
+
+    (void)SSL_CTX_get0_chain_certs(context, &chain);
+    if (!chain)
+        (void)SSL_CTX_build_cert_chain(context,
+                                       SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR);
+    ERR_clear_error();
+}
+
 enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
 {
-    static const unsigned char session_id[] = "holdfast";
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
     enum hf_err err;
 
@@ -191,9 +199,7 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
     tls->version = version_of_files(tls);
     if (!context ||
         SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
-        SSL_CTX_set_session_id_context(context, session_id,
-                                       sizeof(session_id) - 1) != 1 ||
-        SSL_CTX_set_num_tickets(context, 1) != 1 ||
+        SSL_CTX_set_num_tickets(context, 0) != 1 ||
         !exclude_slow_groups(context)) {
         SSL_CTX_free(context);
         ERR_clear_error();
@@ -207,11 +213,10 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
     (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS |
                                         SSL_MODE_ENABLE_PARTIAL_WRITE |
                                         SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    /* The server caches no TLS sessions; clients keep them as session tickets.
-     * A reload creates new ticket keys. So after a CA has been removed, a
-     * client with a certificate from that CA cannot resume its session. */
+    /* No TLS session is resumed. Our clients never try that, and a session
+     * ticket would add a tenth to the cost of each handshake. */
+    (void)SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-    (void)SSL_CTX_set_timeout(context, RESUME_SECONDS);
     err = load_server_certificate(tls, context, error);
     if (!err)
         err = load_client_ca(tls, context, error);
@@ -219,6 +224,7 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
         SSL_CTX_free(context);
         return err;
     }
+    complete_chain(context);
     /* OpenSSL counts references, so existing connections keep the old context
      * alive. */
     SSL_CTX_free(tls->context);

@@ -87,8 +87,7 @@ void hf_tls_conn_end(struct hf_tls_conn *conn);
 /*
  * After the handshake, copy the names and dates of the client certificate to
  * `peer`. The strings belong to the connection. Errors: NOMEM; DENIED (the
- * names are not acceptable, or the client has resumed a TLS session whose
- * certificate has since expired).
+ * names are not acceptable, or the certificate has just expired).
  */
 enum hf_err hf_tls_conn_peer(struct hf_tls_conn *conn, struct hf_peer *peer);
 

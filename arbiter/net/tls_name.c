@@ -165,8 +165,9 @@ enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
 {
     enum hf_err err;
 
-    /* Refuse an expired certificate, and the certificate of a CA. A full TLS
-     * handshake checks the expiry too, but a resumed session does not. */
+    /* Refuse an expired certificate, and the certificate of a CA. A TLS
+     * handshake checks the expiry too, but a proxy forwards the certificate for
+     * as long as its connection lasts. */
     if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 ||
         X509_check_ca(certificate) != 0)
         return HF_ERR_DENIED;

@@ -184,8 +184,8 @@ authority() {
     run curl -sk --cert thief/svid.pem --key thief/key.pem --rate 5/s --fail --fail-early \
         -o /dev/null -w '%{http_code} ' "https://127.0.0.1:$port/v1/locks#[1-75]"
     echo "$output"
-    # After the certificate has expired, curl connects again. It gets 403 if the new
-    # connection resumes the TLS session, and otherwise no answer, which it prints as 000.
+    # After the certificate has expired, curl connects again. It gets 403 if that
+    # happens during the handshake, and otherwise no answer, which it prints as 000.
     [[ $output =~ ^(200 )+(403|000)\ $ ]]
 }
 

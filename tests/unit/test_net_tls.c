@@ -107,8 +107,7 @@ struct client {
  * Connect a client. `name` names its certificate, or is NULL for none.
  * `version` is the highest TLS version that it offers, or 0 for any.
  */
-static struct client client_new(const char *name, int version,
-                                SSL_SESSION *session)
+static struct client client_new(const char *name, int version)
 {
     struct client client = {.context = SSL_CTX_new(TLS_client_method())};
     char address[64];
@@ -130,8 +129,6 @@ static struct client client_new(const char *name, int version,
     client.fd = net_lab_connect_port(net_lab_port(lab.server), address);
     assert_int_equal(SSL_set_fd(client.ssl, client.fd), 1);
     assert_int_equal(SSL_set1_host(client.ssl, "localhost"), 1);
-    if (session)
-        assert_int_equal(SSL_set_session(client.ssl, session), 1);
     SSL_set_connect_state(client.ssl);
     return client;
 }
@@ -206,8 +203,8 @@ static void the_names_come_from_the_certificate(void **state)
     (void)state;
     start(file("ca"), false);
     for (size_t i = 0; i < 2 * sizeof(rows) / sizeof(rows[0]); i++) {
-        struct client client = client_new(rows[i / 2].certificate,
-                                          i % 2 ? TLS1_2_VERSION : 0, NULL);
+        struct client client =
+            client_new(rows[i / 2].certificate, i % 2 ? TLS1_2_VERSION : 0);
         struct hf_exchange *exchange = ask(&client);
         const struct hf_peer *peer;
 
@@ -240,7 +237,7 @@ static void untrusted_clients_are_refused(void **state)
     start(file("ca"), true);
     for (size_t i = 0; i < 2 * sizeof(names) / sizeof(names[0]); i++) {
         struct client client =
-            client_new(names[i / 2], i % 2 ? TLS1_2_VERSION : 0, NULL);
+            client_new(names[i / 2], i % 2 ? TLS1_2_VERSION : 0);
 
         assert_null(ask(&client));
         client_free(&client);
@@ -252,7 +249,7 @@ static void untrusted_clients_are_refused(void **state)
      */
     start(file("ca"), false);
     for (size_t i = 1; i < sizeof(names) / sizeof(names[0]); i++) {
-        struct client client = client_new(names[i], 0, NULL);
+        struct client client = client_new(names[i], 0);
 
         assert_null(ask(&client));
         client_free(&client);
@@ -268,7 +265,7 @@ static void odd_names_are_refused(void **state)
     (void)state;
     start(file("ca"), true);
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        struct client client = client_new(names[i], 0, NULL);
+        struct client client = client_new(names[i], 0);
         struct hf_server_count count;
 
         assert_null(ask(&client));
@@ -285,7 +282,7 @@ static void old_versions_are_refused(void **state)
 
     (void)state;
     start(NULL, false);
-    client = client_new(NULL, TLS1_1_VERSION, NULL);
+    client = client_new(NULL, TLS1_1_VERSION);
     /* At its default security level, the client itself would refuse TLS 1.1. */
     SSL_set_security_level(client.ssl, 0);
     assert_null(ask(&client));
@@ -295,44 +292,21 @@ static void old_versions_are_refused(void **state)
 
 /* ---- sessions ----------------------------------------------------------- */
 
-/*
- * Connect, offering `session` unless it is NULL, and check whether it was
- * resumed. Frees `session`, and returns the session of the new connection.
- */
-static SSL_SESSION *resume(SSL_SESSION *session, int version, bool is_resumed)
+static void no_session_can_be_resumed(void **state)
 {
-    struct client client = client_new("host", version, session);
-    struct hf_exchange *exchange = ask(&client);
-    SSL_SESSION *next;
-
-    assert_non_null(exchange);
-    assert_string_equal(exchange->peer->name, "host");
-    assert_int_equal(SSL_session_reused(client.ssl), is_resumed);
-    net_lab_answer(&lab, exchange, "a");
-    /* Reading the answer also makes the client receive its session ticket. */
-    expect_answer(&client, "HTTP/1.1 200 ");
-    next = SSL_get1_session(client.ssl);
-    (void)SSL_shutdown(client.ssl);
-    client_free(&client);
-    SSL_SESSION_free(session);
-    return next;
-}
-
-static void sessions_are_resumed_until_a_reload(void **state)
-{
-    struct hf_error error;
-
     (void)state;
     start(file("ca"), true);
     for (int i = 0; i < 2; i++) {
-        int version = i ? TLS1_2_VERSION : 0;
-        SSL_SESSION *session = resume(NULL, version, false);
+        struct client client = client_new("host", i ? TLS1_2_VERSION : 0);
+        struct hf_exchange *exchange = ask(&client);
 
-        session = resume(session, version, true);
-        session = resume(session, version, true);
-        assert_int_equal(hf_tls_reload(tls, &error), 0);
-        session = resume(session, version, false);
-        SSL_SESSION_free(session);
+        assert_non_null(exchange);
+        net_lab_answer(&lab, exchange, "a");
+        /* A session ticket would come before the answer. */
+        expect_answer(&client, "HTTP/1.1 200 ");
+        assert_false(SSL_SESSION_is_resumable(SSL_get0_session(client.ssl)));
+        assert_int_equal(sk_X509_num(SSL_get_peer_cert_chain(client.ssl)), 2);
+        client_free(&client);
     }
     stop();
 }
@@ -350,7 +324,7 @@ static void a_reload_changes_who_is_trusted(void **state)
     (void)snprintf(command, sizeof(command), "cp %s %s", file("ca"), ca);
     assert_int_equal(system(command), 0);
     start(ca, true);
-    before = client_new("host", 0, NULL);
+    before = client_new("host", 0);
     net_lab_answer(&lab, ask(&before), "a");
     expect_answer(&before, "HTTP/1.1 200 ");
     /*
@@ -360,13 +334,13 @@ static void a_reload_changes_who_is_trusted(void **state)
     (void)snprintf(command, sizeof(command), "echo x >%s", ca);
     assert_int_equal(system(command), 0);
     assert_int_equal(hf_tls_reload(tls, &error), HF_ERR_CONFIG);
-    after = client_new("host", 0, NULL);
+    after = client_new("host", 0);
     net_lab_answer(&lab, ask(&after), "a");
     client_free(&after);
     (void)snprintf(command, sizeof(command), "cp %s %s", file("other-ca"), ca);
     assert_int_equal(system(command), 0);
     assert_int_equal(hf_tls_reload(tls, &error), 0);
-    after = client_new("host", 0, NULL);
+    after = client_new("host", 0);
     assert_null(ask(&after));
     client_free(&after);
     /* A connection that was established before the reload continues to work. */
@@ -429,7 +403,7 @@ static void a_handshake_has_a_limit(void **state)
 
     (void)state;
     start(NULL, false);
-    client = client_new(NULL, 0, NULL);
+    client = client_new(NULL, 0);
     assert_true(is_in_progress(&client, SSL_connect(client.ssl)));
     net_lab_quiet(&lab);
     net_lab_pass(&lab, 9999);
@@ -440,7 +414,7 @@ static void a_handshake_has_a_limit(void **state)
     assert_int_equal(recv(client.fd, text, sizeof(text), 0), 0);
     client_free(&client);
     /* A client that speaks plain HTTP is disconnected. */
-    client = client_new(NULL, 0, NULL);
+    client = client_new(NULL, 0);
     net_lab_send(client.fd, GET);
     net_lab_quiet(&lab);
     while (recv(client.fd, text, sizeof(text), 0) > 0)
@@ -462,7 +436,7 @@ static void a_large_answer_arrives(void **state)
     (void)state;
     memset(body, 'a', size);
     start(NULL, false);
-    client = client_new(NULL, 0, NULL);
+    client = client_new(NULL, 0);
     hf_exchange_answer(ask(&client), 200, NULL, body, size, lab.now);
     while (total < size) {
         done = SSL_read(client.ssl, text, sizeof(text));
@@ -545,7 +519,7 @@ static void key_updates_do_not_prolong_a_turn(void **state)
 
     (void)state;
     start(NULL, false);
-    client = client_new(NULL, 0, NULL);
+    client = client_new(NULL, 0);
     shake_hands(&client);
     records = capture_output(&client);
     for (int i = 0; i < 200; i++) {
@@ -571,7 +545,7 @@ static void fragments_of_a_handshake_do_not_prolong_a_turn(void **state)
 
     (void)state;
     start(NULL, false);
-    client = client_new(NULL, 0, NULL);
+    client = client_new(NULL, 0);
     while (!first_new_connection())
         net_lab_quiet(&lab);
     output = capture_output(&client);
@@ -597,7 +571,7 @@ static void a_slow_key_exchange_is_not_chosen(void **state)
 
     (void)state;
     start(NULL, false);
-    client = client_new(NULL, 0, NULL);
+    client = client_new(NULL, 0);
     assert_int_equal(SSL_set1_groups_list(client.ssl, "ffdhe8192:P-256"), 1);
     assert_non_null(ask(&client));
     assert_int_equal(SSL_get_negotiated_group(client.ssl),
@@ -612,7 +586,7 @@ static void a_huge_certificate_chain_is_refused(void **state)
 
     (void)state;
     start(file("ca"), false);
-    client = client_new("host", 0, NULL);
+    client = client_new("host", 0);
     for (int i = 0; i < 60; i++)
         assert_int_equal(
             SSL_add1_chain_cert(client.ssl, SSL_get_certificate(client.ssl)),
@@ -633,7 +607,7 @@ static void a_handshake_continues_when_the_socket_has_room(void **state)
 
     (void)state;
     start(NULL, false);
-    client = client_new(NULL, 0, NULL);
+    client = client_new(NULL, 0);
     assert_true(is_in_progress(&client, SSL_connect(client.ssl)));
     /* This turn only accepts the connection. */
     while (!first_new_connection())
@@ -683,7 +657,7 @@ static void queue_hellos(struct client *clients, struct hf_conn **conns,
 {
     start(file("ca"), false);
     for (unsigned int i = 0; i < count; i++) {
-        clients[i] = client_new(i % 2 ? NULL : "host", 0, NULL);
+        clients[i] = client_new(i % 2 ? NULL : "host", 0);
         while (lab.server->count.connections == i)
             net_lab_quiet(&lab);
         conns[i] = lab.server->states[HF_CONN_RECEIVING].last;
@@ -764,7 +738,7 @@ static void an_endless_client_loses_its_precedence(void **state)
     (void)state;
     queue_hellos(clients, &endless, 1);
     shake_hands(&clients[0]);
-    clients[1] = client_new("host", 0, NULL);
+    clients[1] = client_new("host", 0);
     while (!endless->after)
         net_lab_quiet(&lab);
     records = capture_output(&clients[0]);
@@ -847,7 +821,7 @@ static void each_allocation_may_fail(void **state)
     start(file("ca"), true);
     has_failed = true;
     for (unsigned int n = 1; has_failed; n += 1 + n / 10) {
-        struct client client = client_new("spiffe", 0, NULL);
+        struct client client = client_new("spiffe", 0);
         struct hf_exchange *exchange;
 
         nth_malloc_fail(n);
@@ -883,7 +857,7 @@ static void idle_connections_cost_little(void **state)
     start(file("ca"), true);
     before = mallinfo2().uordblks;
     for (int i = 0; i < count; i++) {
-        struct client client = client_new("spiffe", 0, NULL);
+        struct client client = client_new("spiffe", 0);
 
         net_lab_answer(&lab, ask(&client), "a");
         expect_answer(&client, "HTTP/1.1 200 ");
@@ -912,7 +886,7 @@ int main(void)
         cmocka_unit_test(untrusted_clients_are_refused),
         cmocka_unit_test(odd_names_are_refused),
         cmocka_unit_test(old_versions_are_refused),
-        cmocka_unit_test(sessions_are_resumed_until_a_reload),
+        cmocka_unit_test(no_session_can_be_resumed),
         cmocka_unit_test(a_reload_changes_who_is_trusted),
         cmocka_unit_test(errors_name_the_file),
         cmocka_unit_test(the_end_of_the_certificate_is_known),
