@@ -204,7 +204,7 @@ teardown() { arbiter_teardown; }
     file no-user '0 3 * * * /bin/true now # job: no-user'
     file bad-hour '0 24 * * * root true # job: hour' '0 3 * * * root true # job: bad-hour'
     syncs web1
-    exits 1 'cert:web1: /etc/cron.d/no-user:3: its user does not exist' operator jobs --check
+    exits 1 'cert:web1: 2 problems, such as /etc/cron.d/no-user:3: its user does not exist' operator jobs --check
     run at web1 lockctl doctor
     for name in no-newline shop.cron writable no-user bad-hour; do grep "/$name:3: " <<<"$output"; done
     it_is 1 03:10
