@@ -104,9 +104,20 @@ static bool is_view(const struct lockctl *ctl)
 {
     const struct hf_command *command = ctl->opts.command;
 
-    return command &&
-           (command->id == LOCKCTL_LS || command->id == LOCKCTL_JOBS ||
-            command->id == LOCKCTL_HISTORY || command->id == LOCKCTL_QUOTA);
+    if (!command)
+        return false;
+    switch (command->id) {
+    case LOCKCTL_LS:
+    case LOCKCTL_JOBS:
+    case LOCKCTL_HISTORY:
+    case LOCKCTL_QUOTA:
+    case LOCKCTL_REPORT_CONTENTION:
+    case LOCKCTL_REPORT_PER_RECORD:
+    case LOCKCTL_REPORT_ALL:
+        return true;
+    default:
+        return false;
+    }
 }
 
 /* Asks for a whole list first, because another arbiter may reach all clusters.
@@ -124,8 +135,6 @@ static enum hf_err call_for_view(struct lockctl *ctl,
         request->is_partial = true;
         err = hf_call(&ctl->sys, ctl->transport, request, error);
     }
-    if (!err && request->missing[0])
-        memcpy(ctl->missing, request->missing, sizeof(ctl->missing));
     return err;
 }
 
@@ -137,6 +146,8 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
     lockctl_address(ctl, request);
     err = is_view(ctl) ? call_for_view(ctl, request, error)
                        : hf_call(&ctl->sys, ctl->transport, request, error);
+    if (!err && request->missing[0])
+        memcpy(ctl->missing, request->missing, sizeof(ctl->missing));
     if (!err && hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS) &&
         (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW ||
          request->kind == HF_REQUEST_RELEASE))

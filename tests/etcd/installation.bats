@@ -31,6 +31,15 @@ start_tail() {
     pids+=($!)
 }
 
+# Starts a notifier that appends to $D/posted. Its clock runs five times as fast as the real one.
+start_notifier() {
+    echo "notify_command: cat >>$D/posted" | install -m 644 /dev/stdin "$D/notify.yaml"
+    LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) FAKETIME='+0 x5' \
+        HOLDFAST_CONFIG=$D/notify.yaml lockctl notify 3>&- &
+    pids+=($!)
+}
+told() { within 90 grep -s "$1" "$D/posted"; }
+
 @test "an arbiter keeps its state and its trail when it gets its first map" {
     local before
     start one --store="etcd:$url_a"
@@ -124,6 +133,8 @@ start_tail() {
         fails 69 'lacks cluster a' lockctl $name
         [[ $output == *t/n/ran* ]]
     done
+    fails 69 'lacks cluster a' lockctl report all --json
+    [[ $output == *'"partial":true'* ]]
     answers 503 GET /v1/locks
     answers 200 GET '/v1/force?partial=true' | grep -F '"missing_clusters":"a"'
     token t/n/free
@@ -151,6 +162,26 @@ start_tail() {
     grep -F "{a: \"etcd:$url_a\", b: \"etcd:https://e1:2379," e2.join
     grep -E '^  (clusters|tiers):' e2.join >map.yaml
     arbiter --check --config=map.yaml --classes=one.classes
+}
+
+@test "failures are told while the cluster of the notifier's lock is down, and while it is sealed" {
+    serve one 'a b' "$ENTITY_B"
+    move a b
+    run lockrun --key=t/n/before -- false
+    start_notifier
+    told '^PROBLEM job t/n/before'
+    pause_a
+    run lockrun --key=e/n/down -- false
+    told '^PROBLEM job e/n/down'
+    token e/n/down
+    told '^OVER job e/n/down'
+
+    kill -CONT "$paused"
+    "$etcdctl" --endpoints="$url_a" del --prefix "/$BATS_TEST_NUMBER/"
+    doctor_says failure seal
+    run lockrun --key=e/n/sealed -- false
+    told '^PROBLEM job e/n/sealed'
+    [[ $(<"$D/posted") != *'OVER job t/n/before'* ]]
 }
 
 # The three failures are in one test, because each takes a minute.

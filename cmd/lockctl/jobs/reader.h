@@ -14,6 +14,8 @@ struct job_query {
     size_t enough;   /* Read no further page after so many jobs; 0 reads all. */
     bool wants_past; /* Also read the past runs in the stores of other users. */
     bool skips_other_users;
+    /* Leave out the clusters that are down, and name them in ctl->missing. */
+    bool is_partial;
 };
 
 /*

@@ -102,10 +102,12 @@ static void see_job(struct survey *survey, enum notify_source source,
 static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
                              struct hf_error *error)
 {
-    struct job_query query = {.states = "paused", .skips_other_users = true};
+    struct job_query query = {
+        .states = "paused", .skips_other_users = true, .is_partial = true};
     struct hf_jobs_out summary = {.items = NULL};
     struct history history = {.key = ""};
     size_t outputs_left = OUTPUTS_MAX;
+    bool has_all_clusters;
     enum hf_err err;
 
     if (!tracker_needs(survey->tracker, source))
@@ -115,12 +117,14 @@ static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
         query.recovered_since_ms = survey->jobs_read_ms - OVERLAP_MS;
     }
     err = jobs_read(survey->ctl, &query, &history, &summary, error);
+    has_all_clusters = !err && !survey->ctl->missing[0];
+    survey->ctl->missing[0] = '\0';
     survey->is_moving = summary.is_moving;
     for (size_t i = 0; i < history.jobs.count; i++)
         see_job(survey, source, &history.jobs.list[i].info, &outputs_left);
-    if (!err && source == SOURCE_JOBS)
+    if (has_all_clusters && source == SOURCE_JOBS)
         survey->jobs_read_ms = wall_ms(survey);
-    if (!err && !summary.is_sealed && !summary.is_moving)
+    if (has_all_clusters && !summary.is_sealed && !summary.is_moving)
         tracker_complete(survey->tracker, source);
     history_clear(&history);
     return err;

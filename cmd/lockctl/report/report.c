@@ -28,6 +28,7 @@ static enum hf_err read_runs(struct lockctl *ctl, struct report *report,
     report->history.from_ms = report->from_ms;
     if (history_read_all(ctl, &report->history, error))
         return error->code;
+    report->is_partial = ctl->missing[0] != '\0';
     history_note_gaps(&report->history);
     if (!report_add_up(report))
         return hf_error_set(

@@ -76,7 +76,8 @@ struct report {
     bool has_hidden; /* There are classes that the caller may not see. */
 
     struct history history;
-    bool is_partial; /* the history begins later than the period */
+    /* The history begins later than the period, or lacks a cluster. */
+    bool is_partial;
     struct report_sum total;
     struct report_rows keys;
     struct report_rows namespaces;
