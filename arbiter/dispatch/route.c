@@ -140,6 +140,23 @@ static bool can_check_all_sessions(const struct shard_list *shards,
     return true;
 }
 
+/* How well a shard suits any_shard, the worst first. A sealed cluster is only
+ * UP, because it gets no lists of crontabs. */
+enum fitness { DOWN, UP, SERVING, SERVING_COORD };
+
+static enum fitness fitness_of(const struct shard *shard)
+{
+    struct hf_error why;
+
+    if (probe_lacks_majority(shard->probe))
+        return DOWN;
+    if (probe_check(shard->probe, false, &why))
+        return UP;
+    return hf_map_list_contains(shard->config.map.coord, shard->config.name)
+               ? SERVING_COORD
+               : SERVING;
+}
+
 /* Choose a shard for a request that any can answer. It should be up. Prefer the
  * coord tier, because a cluster that was just added has no crontabs yet. */
 static struct shard *any_shard(struct shard_list *shards)
@@ -149,11 +166,8 @@ static struct shard *any_shard(struct shard_list *shards)
     for (size_t i = 0; i < shards->count; i++) {
         struct shard *shard = &shards->at[i];
 
-        if (probe_lacks_majority(shard->probe))
-            continue;
-        chosen = shard;
-        if (hf_map_list_contains(shard->config.map.coord, shard->config.name))
-            break;
+        if (fitness_of(shard) > fitness_of(chosen))
+            chosen = shard;
     }
     return chosen;
 }

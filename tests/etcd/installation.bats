@@ -184,6 +184,16 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     [[ $(<"$D/posted") != *'OVER job t/n/before'* ]]
 }
 
+@test "the list of hosts does not come from a sealed cluster" {
+    serve one 'a b' "$ENTITY_B"
+    move a b
+    "$etcdctl" --endpoints="$url_a" del --prefix "/$BATS_TEST_NUMBER/"
+    doctor_says failure seal
+    answers 204 PUT /v1/crontabs \
+        '{"host":"web7","uid":0,"parts":1,"zone":"0+0","problem":"a bad line"}'
+    answers 200 GET /v1/crontabs | grep 'a bad line'
+}
+
 # The three failures are in one test, because each takes a minute.
 @test "a stalled move, a tailer that is off and a copy that is behind fail their checks" {
     local session
