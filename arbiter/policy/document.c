@@ -342,8 +342,8 @@ static enum hf_err refuse_omission(const char *setting, const char *empty,
 {
     return hf_error_set(error, HF_ERR_CONFIG,
                         "the policy has the setting %s, but this server's "
-                        "arbiter.yaml does not, so nothing was changed. Apply "
-                        "the policy on the server whose files are current; or, "
+                        "arbiter.yaml does not, so nothing was changed. Get "
+                        "the present files with \"arbiter export FOLDER\"; or, "
                         "to remove the setting, write \"%s: %s\"",
                         setting, setting, empty);
 }
@@ -364,8 +364,6 @@ policy_document_check_complete(const struct policy_document *current,
         return refuse_omission("audit", "off", error);
     if (current->sinks.archive[0] && next->omits_archive)
         return refuse_omission("archive", "off", error);
-    if (current->webhook[0] && next->omits_notify)
-        return refuse_omission("notify", "off", error);
     for (size_t i = 0; i < current->member_count; i++) {
         if (current->members[i].person[0] && next->omits_persons)
             return refuse_omission("persons", "{}", error);

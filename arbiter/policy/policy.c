@@ -325,6 +325,15 @@ static enum hf_err encode_document(struct policy *policy,
     return err ? no_memory(error) : HF_ERR_OK;
 }
 
+/* The webhook is a secret, and so is not copied into the files of other
+ * servers. Files without the setting therefore leave it as it is. */
+static void keep_webhook(const struct policy_document *current,
+                         struct policy_document *files)
+{
+    if (files->omits_notify)
+        memcpy(files->webhook, current->webhook, sizeof(files->webhook));
+}
+
 /*
  * Read the files, build the next version of the policy from them in `next`, and
  * list its differences from the current policy in `out`. The caller frees
@@ -346,6 +355,8 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
     if (current->version && policy->context->is_on_etcd &&
         policy_document_check_complete(current, next, error))
         return error->code;
+    if (policy->context->is_on_etcd)
+        keep_webhook(current, next);
     /* Once the policy has these settings, it keeps them, even if all are empty.
      * Otherwise what is left in some arbiter's file would count again. */
     next->access.has_proxies |= arbiter_access_is_set(&current->access);
@@ -383,8 +394,7 @@ static void note_stale_files(struct policy *policy,
     if (!read_files(policy, &files, &ignored)) {
         /* An apply cannot undo these two by leaving them out. */
         files.access.has_proxies |= arbiter_access_is_set(&adopted->access);
-        if (files.omits_notify)
-            memcpy(files.webhook, adopted->webhook, sizeof(files.webhook));
+        keep_webhook(adopted, &files);
         policy->has_stale_files = !has_same_rules(adopted, &files);
     }
     policy_document_clear(&files);

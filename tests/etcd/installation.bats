@@ -194,6 +194,28 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     answers 200 GET /v1/crontabs | grep 'a bad line'
 }
 
+@test "a new server can apply the exported files, and drops no setting" {
+    local name
+    serve one a 'coord: [a]'
+    printf '%s\n' 'notify: http://x/s3cret' "audit: $D/copy.db" "archive: $D/archive" \
+        'proxies: [cert:locks]' >>"$D/one.yaml"
+    move a
+    serve two a 'coord: [a]'
+    within 30 grep -q s3cret "$D/two.state/policy.json"
+    arbiter export "$D/present" --config="$D/two.yaml" --etcd-state="$D/two.state"
+    fails 1 '' grep -r s3cret "$D/present"
+    for name in proxies audit archive; do
+        fails 78 "has the setting $name" lockctl policy apply --force
+        grep "^$name:" "$D/present/settings.yaml" >>"$D/two.yaml"
+    done
+    fails 0 'is the same' lockctl policy apply
+    echo 'max_run: 1h' >"$D/two.classes/pay.yaml"
+    lockctl policy apply
+    answers 200 PUT /v1/notifier '{"test":true}' | grep s3cret
+    echo 'notify: off' >>"$D/two.yaml"
+    fails 0 '(an address)' lockctl policy apply
+}
+
 # The three failures are in one test, because each takes a minute.
 @test "a stalled move, a tailer that is off and a copy that is behind fail their checks" {
     local session

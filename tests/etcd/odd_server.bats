@@ -220,20 +220,18 @@ restore_onto_survivor() {
     on web1 lockrun --class=pay --key=t/n/other -- true
 }
 
-@test "an apply on a server whose file lacks the persons, the readers or the webhook is refused" {
+@test "an apply on a server whose file lacks the persons or the readers is refused" {
     local name
     fleet_start a b
-    printf '%s\n' 'persons: {alice: [unix:alice]}' 'readers: [cert:monitor]' 'notify: http://x' >a.yaml
+    printf '%s\n' 'persons: {alice: [unix:alice]}' 'readers: [cert:monitor]' >a.yaml
     echo 'readers: []' >b.yaml
     for name in a b; do
         stop $name
         serve $name --config=$name.yaml
     done
     at a lockctl policy apply
-    exits 78 'write "notify: off"' at b lockctl policy apply
-    echo 'notify: off' >>b.yaml
     exits 78 'write "persons: {}"' at b lockctl policy apply
-    printf '%s\n' 'persons: {}' 'notify: off' >b.yaml
+    echo 'persons: {}' >b.yaml
     exits 78 'write "readers: []"' at b lockctl policy apply
     echo 'readers: []' >>b.yaml
     exits 0 cert:monitor at b lockctl policy apply --force
