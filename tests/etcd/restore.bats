@@ -500,3 +500,23 @@ is_decided() {
     ln -sf /dev/zero "$D"/backup/main/snapshots/*.db
     exits 69 'symbolic link' lockctl cluster drill
 }
+
+@test "a survivor does not choose between the backups of two clusters, even if unwitnessed" {
+    local own=$D/backup/main/snapshots/newest.json sent=$D/place/main/backups
+    begin
+    lockctl cluster snapshot
+    all stop
+    sed -i '/members:/,$d' "$HOLDFAST_CLUSTERS"
+    setting server 127.0.9.1
+    # The data of a packaged server has a fixed path, which lockctl passes to sh.
+    printf '%s\n' '#!/bin/bash' 'exec /bin/sh "${@//\/var\/lib\/holdfast-etcd/$D/c/m0}"' |
+        install /dev/stdin "$D/bin/sh"
+    sed -i 's/^{/{"servers":"127.0.9.1,127.0.9.2,127.0.9.3",/' "$own"
+    echo "{\"place\":\"$D/place\",\"recipients\":\"\"}" >"$D/backup/main/backup.json"
+    mkdir -p "$sent/127.0.9.2"
+    jq '.server = "127.0.9.2" | .epoch = 1001' "$own" |
+        tee "$sent/newest.json" >"$sent/127.0.9.2/newest.json"
+    jq '.server = "127.0.9.3"' "$own" >"$sent/lower-epoch.json"
+    exits 69 'two clusters have sent' restore --dry-run --unwitnessed --identity=/dev/null 127.0.9.1
+    [[ $output == *'add --snapshot='* && $output != *'using the backup'* ]]
+}

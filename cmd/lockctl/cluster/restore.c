@@ -454,7 +454,8 @@ static enum hf_err consider_backups(struct command *command,
     if (options->snapshot || !command->left_out.count)
         return HF_ERR_OK;
     if (left_out_find_backup(&command->left_out, &newer, error)) {
-        if (!options->is_unwitnessed)
+        /* A backup that was found before the error may be a rehearsal's. */
+        if (!options->is_unwitnessed || options->identity || newer.name[0])
             return hf_error_set(error, HF_ERR_UNAVAILABLE,
                                 "a newer backup may exist: %s. To do without "
                                 "it, add --snapshot=%s",
