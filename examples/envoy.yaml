@@ -115,6 +115,9 @@ static_resources:
       type: STRICT_DNS
       dns_lookup_family: V4_PREFERRED
       lb_policy: MAGLEV
+      # Use unhealthy arbiters only if none is healthy. Otherwise a retry at a dead one would turn
+      # a refusal into an outage, in which jobs with "quorum_loss: open" run without a lock.
+      common_lb_config: {healthy_panic_threshold: {value: 1}}
       load_assignment:
         cluster_name: arbiters
         endpoints:

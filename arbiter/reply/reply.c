@@ -124,8 +124,16 @@ static void count_and_log(struct replier *replier,
                 (long long)(took.ns / 1000), detail, *why ? " why=" : "", why);
 }
 
+/* A proxy passes on only the result of its last attempt. If that went to a dead
+ * arbiter, a seal would look like an outage, in which some jobs run without a
+ * lock. */
+static bool is_final(const struct hf_error *error)
+{
+    return error->code == HF_ERR_SEALED;
+}
+
 static void send_body(struct replier *replier, struct hf_exchange *exchange,
-                      int status, bool is_unsettled, struct hf_buf *body)
+                      int status, bool may_retry, struct hf_buf *body)
 {
     struct arbiter_platform *platform = replier->context->platform;
     struct hf_time now = replier->context->now;
@@ -150,7 +158,7 @@ static void send_body(struct replier *replier, struct hf_exchange *exchange,
         headers[1] = (struct hf_http_header){"Retry-After", after};
         /* A client with only the address of a proxy cannot choose another
          * arbiter, so tell the proxy when it is safe to do that. */
-        if (!is_unsettled)
+        if (may_retry)
             headers[2] = (struct hf_http_header){"Holdfast-Retry", "safe"};
     }
     /* An answer without a body has no Content-Type. */
@@ -167,7 +175,7 @@ void reply_error(struct replier *replier, struct hf_exchange *exchange,
     if (hf_wire_add_problem(error, &status, &body))
         hf_buf_clear(&body);
     count_and_log(replier, exchange, status, NULL, error->text);
-    send_body(replier, exchange, status, false, &body);
+    send_body(replier, exchange, status, !is_final(error), &body);
 }
 
 void reply_answer(struct replier *replier, struct hf_exchange *exchange,
@@ -190,5 +198,6 @@ void reply_answer(struct replier *replier, struct hf_exchange *exchange,
         return;
     }
     count_and_log(replier, exchange, status, request, NULL);
-    send_body(replier, exchange, status, request->unsettled, &body);
+    send_body(replier, exchange, status,
+              !request->unsettled && !is_final(&request->error), &body);
 }

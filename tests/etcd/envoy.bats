@@ -147,3 +147,36 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
     done
     false
 }
+
+@test "a retry at a dead arbiter does not make a seal look like an outage" {
+    is_sealed() { [ "$(as host /renewz)" = 503 ] && grep sealed "$D/body"; }
+    echo 'quorum_loss: open' >"$D/classes/open.yaml"
+    lockctl policy apply --store="unix:$D/1"
+    envoy_start 's/interval: 2s/interval: 0.1s/'
+    within 30 lockrun --class=open --key=t/n/k -- true
+    kill "${pids[2]}"
+    wait "${pids[2]}"
+    "$etcdctl" --endpoints="$etcd_urls" del --prefix /holdfast/
+    port=${ports[1]} within 60 is_sealed
+    for i in {1..30}; do
+        as host /v1/locks/t/n/k$i -d '{}'
+        grep sealed "$D/body" || break
+    done
+    run lockrun --class=open --key=t/n/k$i -- true
+    echo "$output"
+    [[ $i == 30 && $status == 69 && $output == *sealed* ]]
+}
+
+@test "the refusal of the only live arbiter of three reaches the client" {
+    is_refused() { as host /v1/locks/t/n/$1 -d '{}' && grep 'another shard map' "$D/body"; }
+    kill "${pids[@]}"
+    wait "${pids[@]}"
+    printf '%s\n' "clusters: {main: 'etcd:$etcd_urls'}" 'tiers: {coord: [main]}' >"$D/map.yaml"
+    serve 1 --config="$D/map.yaml"
+    port=${ports[1]} within 30 is_refused k
+    ports[3]=$(free_port)
+    is_ready() { :; }
+    envoy_start
+    within 30 is_refused k
+    for i in {1..20}; do is_refused k$i; done
+}
