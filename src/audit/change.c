@@ -16,6 +16,7 @@ static const struct hf_field fields[] = {
     HF_FIELD_NAMES(struct hf_audit_change, mode, OPTIONAL, hf_mode_names),
     HF_FIELD(struct hf_audit_change, seen_us, U64, OPTIONAL),
     HF_FIELD(struct hf_audit_change, trusted_until_us, U64, OPTIONAL),
+    HF_FIELD(struct hf_audit_change, cluster, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -91,6 +92,7 @@ enum hf_err hf_audit_change_of(const struct hf_audit_row *row,
                                        .mode = (enum hf_mode)row->who.mode};
     snprintf(change->change, sizeof(change->change), "%s",
              hf_row_kind_names[row->kind]);
+    memcpy(change->cluster, row->cluster, sizeof(change->cluster));
     memcpy(change->key, row->key, sizeof(change->key));
     memcpy(change->grant, row->who.grant, sizeof(change->grant));
     return classify(change, error);

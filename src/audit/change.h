@@ -30,6 +30,7 @@ struct hf_audit_change {
     char change[32]; /* "granted" and so on */
     enum hf_audit_effect effect;
     char key[HF_KEY_BYTES_MAX + 1];
+    char cluster[HF_CLUSTER_NAME_SIZE]; /* "" without a shard map */
     uint64_t at_revision;
     uint64_t token;
     uint8_t grant[HF_GRANT_ID_SIZE];

@@ -217,17 +217,32 @@ static void end_hold(struct key *key, const struct hf_audit_change *change,
         key->token = hold.token;
 }
 
+/* Whether no change of this cluster has been checked yet. Returns false if
+ * there are too many names to tell. */
+static bool is_new_cluster(const struct hf_audit_check *check, const char *name)
+{
+    for (size_t i = 0; i < check->cluster_count; i++) {
+        if (strcmp(check->clusters[i], name) == 0)
+            return false;
+    }
+    return check->cluster_count <= HF_CLUSTERS_MAX;
+}
+
 enum hf_err hf_audit_check_step(struct hf_audit_check *check,
                                 const struct hf_audit_change *change,
                                 struct hf_audit_finding *finding)
 {
+    bool is_first = is_new_cluster(check, change->cluster);
     struct key *key;
 
     finding->rule = NULL;
     if (change->effect == HF_AUDIT_GAP || change->effect == HF_AUDIT_START) {
-        check->gaps += change->effect == HF_AUDIT_GAP || check->changes;
+        check->gaps += change->effect == HF_AUDIT_GAP || !is_first;
         return HF_ERR_OK;
     }
+    if (is_first)
+        memcpy(check->clusters[check->cluster_count++], change->cluster,
+               sizeof(change->cluster));
     check->changes++;
     if (change->effect == HF_AUDIT_NOTHING)
         return HF_ERR_OK;

@@ -20,6 +20,9 @@ struct hf_audit_check {
     uint64_t keys;
     uint64_t gaps;
     void *tree; /* private */
+    /* Private: the clusters that have had changes. One name may be "". */
+    char clusters[HF_CLUSTERS_MAX + 1][HF_CLUSTER_NAME_SIZE];
+    size_t cluster_count;
 };
 
 struct hf_audit_finding {

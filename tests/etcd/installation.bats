@@ -216,6 +216,25 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     fails 0 '(an address)' lockctl policy apply
 }
 
+@test "the copy of a key that has moved there and back has no gap and no violation" {
+    local tiers
+    serve one 'a b' 'coord: [a]'
+    move a b
+    token e/n/k
+    for tiers in "$ENTITY_B" 'coord: [a]'; do
+        stop_last
+        serve one 'a b' "$tiers"
+        move
+        token e/n/k
+    done
+    export HOLDFAST_AUDIT=$D/copy.db
+    lockaudit tail --once
+    fails 0 'holds 3, keys 1, gaps 0' lockaudit check
+    lockaudit export >"$D/rows"
+    fails 0 'holds 3, keys 1, gaps 0' lockaudit check "$D/rows"
+    fails 0 'gaps 2' lockaudit check <(cat "$D/rows"; grep '"watching"' "$D/rows")
+}
+
 # The three failures are in one test, because each takes a minute.
 @test "a stalled move, a tailer that is off and a copy that is behind fail their checks" {
     local session
