@@ -235,6 +235,18 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     fails 0 'gaps 2' lockaudit check <(cat "$D/rows"; grep '"watching"' "$D/rows")
 }
 
+@test "a move does not leave the records of hosts behind in silence" {
+    serve one b 'coord: [b]'
+    move b
+    serve both 'a b' 'coord: [a, b]'
+    first_epoch a
+    fails 78 'comes after b' lockctl cluster move --yes
+    serve other 'a b' 'coord: [a]'
+    fails 0 'run lockctl host renew' lockctl cluster move --dry-run
+    use one
+    token t/n/k
+}
+
 # The three failures are in one test, because each takes a minute.
 @test "a stalled move, a tailer that is off and a copy that is behind fail their checks" {
     local session

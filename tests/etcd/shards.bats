@@ -415,9 +415,9 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
     kill "${pids[0]}"
     wait "${pids[0]}"
     rm "$D/one.classes/pay.yaml"
-    serve one 'a b' 'coord: [a, b]'
+    serve one 'a b' 'coord: [a]'
     move a
-    serve two 'a b' 'coord: [a, b]'
+    serve two 'a b' 'coord: [a]'
     answers 200 GET /v1/classes/pay
     ask GET /metrics | grep -x 'holdfast_revoked_identities 1'
 }

@@ -527,6 +527,49 @@ static enum hf_err plan(struct move *move)
     return HF_ERR_OK;
 }
 
+/* Returns the cluster that has the policy under `map`, or NULL. */
+static const struct cluster *policy_cluster(const struct move *move,
+                                            const struct hf_map *map)
+{
+    for (size_t i = 0; i < move->count; i++)
+        if (hf_map_list_contains(map->coord, move->clusters[i].name))
+            return &move->clusters[i];
+    return NULL;
+}
+
+/* The policy follows a move, but the records of hosts and join tokens do not.
+ * That is acceptable only if their cluster is leaving the coord tier. */
+static enum hf_err check_host_records(struct move *move)
+{
+    const struct cluster *next = policy_cluster(move, &move->config.map);
+    const struct cluster *present = NULL;
+
+    for (size_t i = 0; i < move->count; i++) {
+        const struct cluster *cluster = &move->clusters[i];
+
+        if (is_moving(cluster))
+            return HF_ERR_OK; /* A move that has begun must be finished. */
+        if (cluster == policy_cluster(move, &cluster->record.map))
+            present = cluster;
+    }
+    if (!present || !next || present == next || !must_begin(move, next) ||
+        move->ctl->options.is_rebuilt)
+        return HF_ERR_OK;
+    if (hf_map_list_contains(move->config.map.coord, present->name))
+        return hf_error_set(
+            &move->error, HF_ERR_CONFIG,
+            "cluster %s would take over the policy, without the records of "
+            "hosts and join tokens in %s; nothing was changed. Put it into the "
+            "entity tier, or use a cluster whose name comes after %s in the "
+            "alphabet",
+            next->name, present->name, present->name);
+    lockctl_note("the records of hosts and join tokens stay behind in cluster "
+                 "%s. After the move, run lockctl host renew on each host, and "
+                 "only then create join tokens",
+                 present->name);
+    return HF_ERR_OK;
+}
+
 static enum hf_err confirm(struct move *move)
 {
     char typed[16];
@@ -573,7 +616,8 @@ static enum hf_err run(struct move *move)
            hf_map_next(&names, move->clusters[move->count].name,
                        HF_CLUSTER_NAME_SIZE))
         move->count++;
-    if (read_all(move) || freeze_check_clusters(ctl, &move->error))
+    if (read_all(move) || check_host_records(move) ||
+        freeze_check_clusters(ctl, &move->error))
         return move->error.code;
     if (ctl->options.is_dry_run)
         return plan(move);
