@@ -11,9 +11,11 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "arbiter/config/paths.h"
+#include "arbiter/config/servers.h"
 #include "arbiter/net/tls_ca.h"
 #include "arbiter/setup/inherit.h"
 #include "base/file.h"
@@ -100,6 +102,30 @@ static enum hf_err ensure_authority(const char *path, const char *name,
     return HF_ERR_OK;
 }
 
+/* A server without a shard map may only repeat the files of its own cluster.
+ * Another cluster would accept the same hosts, and grant the same keys. */
+static enum hf_err
+check_is_one_installation(const struct arbiter_options *options,
+                          const struct arbiter_join_file *plan,
+                          struct hf_error *error)
+{
+    if (options->shards.clusters[0] || servers_own_cluster(options) < 0)
+        return HF_ERR_OK;
+    for (size_t i = 0; i < plan->server_count; i++) {
+        size_t size = strlen(plan->servers[i]);
+
+        if (strncasecmp(options->address, plan->servers[i], size) == 0 &&
+            options->address[size] == ':')
+            return HF_ERR_OK;
+    }
+    return hf_error_set(
+        error, HF_ERR_CONFIG,
+        "this server has no shard map, so cluster %s would grant the same keys "
+        "to the same hosts as its own; see \"Add a cluster\" in scaling.md. "
+        "For a separate installation, run this on one of the new servers",
+        plan->cluster);
+}
+
 enum hf_err arbiter_bootstrap(const struct arbiter_options *options,
                               const char *cluster, const char *const *servers,
                               size_t count, struct hf_error *error)
@@ -113,6 +139,7 @@ enum hf_err arbiter_bootstrap(const struct arbiter_options *options,
     for (size_t i = 0; i < count && i < ARBITER_SERVERS_MAX; i++)
         plan.servers[i] = servers[i];
     if (arbiter_join_file_check(&plan, error) ||
+        check_is_one_installation(options, &plan, error) ||
         arbiter_tls_folder(options, folder, error))
         return error->code;
     (void)snprintf(own, sizeof(own), "%s/" HF_TLS_CA_FILE, folder);

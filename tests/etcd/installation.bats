@@ -247,6 +247,16 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     token t/n/k
 }
 
+@test "a server without a map makes no join files for a second cluster" {
+    cd "$D"
+    printf '%s\n' 'store: etcd:https://s1:2379,https://s2:2379,https://s3:2379' \
+        'address: s1:7420' >s1.yaml
+    set -- --config=s1.yaml --etcd-state="$D"
+    fails 78 'no shard map' arbiter bootstrap east e1 e2 e3 "$@"
+    [ ! -e e1.join ]
+    arbiter bootstrap main s1 s2 s3 "$@"
+}
+
 # The three failures are in one test, because each takes a minute.
 @test "a stalled move, a tailer that is off and a copy that is behind fail their checks" {
     local session
