@@ -156,6 +156,29 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
     return err;
 }
 
+enum hf_err lockctl_ask_briefly(struct lockctl *ctl, struct hf_request *request,
+                                struct hf_error *error)
+{
+    struct hf_sys *sys = &ctl->sys;
+    enum hf_err err = HF_ERR_OK;
+
+    if (!hf_store_is_remote(sys, ctl->options.store))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE, "there is no arbiter");
+    if (lockctl_open(ctl, true, error))
+        return error->code;
+    hf_call_begin(sys, ctl->transport, request);
+    if (!hf_call_wait(sys, ctl->transport, request,
+                      hf_time_add(sys->steady(sys), hf_span_ms(500)))) {
+        hf_call_cancel(sys, ctl->transport, request);
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE, "no answer in time");
+    } else if (request->answer == HF_ANSWER_FAILED) {
+        *error = request->error;
+        err = error->code;
+    }
+    lockctl_close(ctl);
+    return err;
+}
+
 void lockctl_await_http(struct lockctl *ctl, struct hf_http_client *http,
                         struct hf_http_call *call, struct hf_time until)
 {

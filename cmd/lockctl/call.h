@@ -37,6 +37,12 @@ struct hf_request *lockctl_request(struct lockctl *ctl,
 enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
                          struct hf_error *error);
 
+/* Opens the store, sends a request, and closes the store again. This is for
+ * commands that must work without an arbiter. Errors: UNAVAILABLE if none has
+ * answered within half a second; those of lockctl_open and of the request. */
+enum hf_err lockctl_ask_briefly(struct lockctl *ctl, struct hf_request *request,
+                                struct hf_error *error);
+
 /* Directs the request to the cluster that --cluster names, if any. This is
  * needed only for requests that do not go through lockctl_call. */
 void lockctl_address(const struct lockctl *ctl, struct hf_request *request);

@@ -118,7 +118,9 @@ told() { within 90 grep -s "$1" "$D/posted"; }
 
     # A packaged server lists only its own cluster.
     tail -n 2 "$HOLDFAST_CLUSTERS" | install -m 644 /dev/stdin "$D/own.yaml"
-    HOLDFAST_CLUSTERS=$D/own.yaml lockctl cluster snapshot
+    for name in snapshot drill; do
+        HOLDFAST_CLUSTERS=$D/own.yaml fails 0 'leaves out cluster a' lockctl cluster $name
+    done
     HOLDFAST_CLUSTERS=$D/own.yaml fails 64 'choose one with --cluster' lockctl cluster restore --yes
 
     rm -r "$D"/saved/*/snapshots

@@ -308,6 +308,26 @@ enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
     return read_entry(config, entry, error);
 }
 
+/* Names the arbiter's clusters that are not among the `entries` of the file. */
+static void note_other_clusters(struct lockctl *ctl,
+                                const struct hf_yaml_node *entries)
+{
+    struct hf_request show = {.kind = HF_REQUEST_MAP_SHOW};
+    char name[HF_CLUSTER_NAME_SIZE];
+    struct hf_error ignored;
+    const char *names = "";
+
+    if (!lockctl_ask_briefly(ctl, &show, &ignored) && show.out.maps.count)
+        names = show.out.maps.items->config.clusters;
+    while (hf_map_next(&names, name, sizeof(name))) {
+        if (!hf_yaml_find(entries, name))
+            lockctl_note("this leaves out cluster %s; run it on a server of "
+                         "that cluster too",
+                         name);
+    }
+    hf_request_clear(&show);
+}
+
 int cluster_config_for_each(struct lockctl *ctl, cluster_command *command)
 {
     struct hf_yaml yaml = {.root = NULL};
@@ -316,7 +336,12 @@ int cluster_config_for_each(struct lockctl *ctl, cluster_command *command)
 
     /* The command itself reports what is wrong with the file. */
     if (ctl->options.cluster || parse_file(&yaml, &ignored) ||
-        yaml.root->kind != HF_YAML_MAP || yaml.root->count < 2) {
+        yaml.root->kind != HF_YAML_MAP || !yaml.root->count) {
+        hf_yaml_clear(&yaml);
+        return command(ctl, true);
+    }
+    note_other_clusters(ctl, yaml.root);
+    if (yaml.root->count == 1) {
         hf_yaml_clear(&yaml);
         return command(ctl, true);
     }

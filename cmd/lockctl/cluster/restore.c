@@ -18,8 +18,6 @@
 #include "base/file.h"
 #include "base/hex.h"
 #include "cli/phrase.h"
-#include "client/call.h"
-#include "client/open.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
@@ -483,21 +481,13 @@ static enum hf_err check_cluster_is_chosen(struct lockctl *ctl,
 {
     struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
                               .in.epoch_show.skip_leases = true};
-    struct hf_sys *sys = &ctl->sys;
-    enum hf_err err = HF_ERR_OK;
+    enum hf_err err;
 
-    if (ctl->options.cluster || !hf_store_is_remote(sys, ctl->options.store) ||
-        lockctl_open(ctl, true, error))
+    if (ctl->options.cluster)
         return HF_ERR_OK;
-    hf_call_begin(sys, ctl->transport, &show);
-    if (!hf_call_wait(sys, ctl->transport, &show,
-                      hf_time_add(sys->steady(sys), hf_span_ms(500))))
-        hf_call_cancel(sys, ctl->transport, &show);
-    else if (show.answer == HF_ANSWER_FAILED && show.error.code == HF_ERR_USAGE)
-        err = hf_error_set(error, HF_ERR_USAGE, "%s", show.error.text);
+    err = lockctl_ask_briefly(ctl, &show, error);
     hf_request_clear(&show);
-    lockctl_close(ctl);
-    return err;
+    return err == HF_ERR_USAGE ? err : HF_ERR_OK;
 }
 
 /* Fetches the snapshot, and performs all checks that change nothing. */
