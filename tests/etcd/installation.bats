@@ -30,6 +30,7 @@ start_tail() {
     HOLDFAST_AUDIT='' lockaudit tail --from-policy 2>>"$D/tail.log" 3>&- &
     pids+=($!)
 }
+has_grants() { [ "$(lockaudit export | grep -c '"granted"')" = "$1" ]; }
 
 # Starts a notifier that appends to $D/posted. Its clock runs five times as fast as the real one.
 start_notifier() {
@@ -259,10 +260,32 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     arbiter bootstrap main s1 s2 s3 "$@"
 }
 
+@test "servers that copy and archive at the same time store each grant once" {
+    local name round running
+    house_start 18
+    serve one 'a b' "$ENTITY_B"
+    printf '%s\n' "audit: $HOLDFAST_AUDIT" "archive: $D/archive" >>"$D/one.yaml"
+    move a b
+    for name in two three; do serve $name 'a b' "$ENTITY_B"; done
+    for name in one two three; do HOLDFAST_STORE=unix:$D/$name start_tail; done
+    for round in 1 2; do
+        for name in {t,e}/n/{1..10}; do token $name; done
+        within 90 has_grants $((20 * round))
+        running=()
+        for name in one two three; do
+            lockaudit archive --from-policy --store="unix:$D/$name" 3>&- &
+            running+=($!)
+        done
+        for name in "${running[@]}"; do wait "$name"; done
+    done
+    lockaudit verify "$D/archive"
+    fails 0 'holds 40, keys 20, gaps 0' lockaudit check
+    fails 0 'holds 40, keys 20, gaps 0' lockaudit check --sink="archive:$D/archive"
+}
+
 # The three failures are in one test, because each takes a minute.
 @test "a stalled move, a tailer that is off and a copy that is behind fail their checks" {
     local session
-    has_grants() { [ "$(lockaudit export | grep -c '"granted"')" = "$1" ]; }
     house_start 18
     serve old a 'coord: [a]'
     move a
