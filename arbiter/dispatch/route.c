@@ -140,6 +140,16 @@ static bool can_check_all_sessions(const struct shard_list *shards,
     return true;
 }
 
+/* Whether the cluster does not answer, or answers with errors, as it does if
+ * our credentials are wrong. */
+static bool is_down(const struct shard *shard)
+{
+    enum hf_err trouble = probe_report(shard->probe)->trouble.code;
+
+    return probe_lacks_majority(shard->probe) ||
+           (trouble && trouble != HF_ERR_OVERLOADED);
+}
+
 /* How well a shard suits any_shard, the worst first. A sealed cluster is only
  * UP, because it gets no lists of crontabs. */
 enum fitness { DOWN, UP, SERVING, SERVING_COORD };
@@ -148,7 +158,7 @@ static enum fitness fitness_of(const struct shard *shard)
 {
     struct hf_error why;
 
-    if (probe_lacks_majority(shard->probe))
+    if (is_down(shard))
         return DOWN;
     if (probe_check(shard->probe, false, &why))
         return UP;
@@ -187,11 +197,12 @@ static enum hf_err leave_out_missing(struct shard_list *shards,
                                      struct hf_error *error)
 {
     char missing[HF_MAP_LIST_SIZE] = "";
+    struct hf_error why = {.code = HF_ERR_OK};
     bool is_any_up = false;
 
     for (struct shard *shard = shards->at;
          (shard = by_key(shards, shard, request)); shard++) {
-        if (probe_lacks_majority(shard->probe))
+        if (is_down(shard) && probe_check(shard->probe, false, &why))
             add_name(missing, shard);
         else
             is_any_up = true;
@@ -200,8 +211,7 @@ static enum hf_err leave_out_missing(struct shard_list *shards,
         return HF_ERR_OK;
     if (!request->is_partial)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                            HF_LIST_WOULD_LACK " %s: " PROBE_NO_MAJORITY,
-                            missing);
+                            HF_LIST_WOULD_LACK " %s: %s", missing, why.text);
     memcpy(request->missing, missing, sizeof(missing));
     return HF_ERR_OK;
 }

@@ -535,10 +535,6 @@ static enum hf_err copy_next(struct tail *tail, struct hf_error *error)
         err = copy_batch(tail, progress, &is_done, error);
     snprintf(progress->trouble, sizeof(progress->trouble), "%s",
              err ? error->text : "");
-    if (err == HF_ERR_USAGE || err == HF_ERR_DENIED || err == HF_ERR_DAMAGED ||
-        err == HF_ERR_CONFIG)
-        return err;
-    log_transition(&progress->last_error, err, error, "copying changes again");
     pause_ms = err || is_done ? PAUSE_MS : 0;
     if (pause_ms && is_shared(tail))
         pause_ms = SHARED_PAUSE_MS;
@@ -552,6 +548,10 @@ static enum hf_err copy_next(struct tail *tail, struct hf_error *error)
     progress->at = hf_time_add(
         now_of(tail),
         hf_span_ms(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS));
+    if (err == HF_ERR_USAGE || err == HF_ERR_DENIED || err == HF_ERR_DAMAGED ||
+        err == HF_ERR_CONFIG)
+        return err;
+    log_transition(&progress->last_error, err, error, "copying changes again");
     log_transition(&tail->last_metrics_error, write_metrics(tail, error), error,
                    "writing metrics again");
     return HF_ERR_OK;

@@ -12,6 +12,7 @@ teardown() {
     [ -z "${paused-}" ] || kill -CONT "$paused"
     house_kill
     arbiter_teardown
+    etcd_end
 }
 
 stop_last() {
@@ -281,6 +282,22 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     lockaudit verify "$D/archive"
     fails 0 'holds 40, keys 20, gaps 0' lockaudit check
     fails 0 'holds 40, keys 20, gaps 0' lockaudit check --sink="archive:$D/archive"
+}
+
+@test "a cluster that refuses the arbiter stops neither the lists nor the copy of the others" {
+    etcd_cluster d 1
+    url_d=$etcd_urls serve one 'a d' 'coord: [a], entity: [d], entity_keys: [e/]'
+    export HOLDFAST_AUDIT=$D/copy.db
+    echo "audit: $HOLDFAST_AUDIT" >>"$D/one.yaml"
+    move a d
+    "$etcdctl" --endpoints="$etcd_urls" user add root:x
+    "$etcdctl" --endpoints="$etcd_urls" auth enable
+    start_tail
+    within 60 grep 'cluster d' "$D/tail.log"
+    token t/n/k
+    within 60 has_grants 1
+    within 30 fails 69 'lacks cluster d' lockctl jobs
+    [[ $output == *t/n/k* ]]
 }
 
 # The three failures are in one test, because each takes a minute.
