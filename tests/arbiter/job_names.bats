@@ -47,6 +47,15 @@ teardown() { arbiter_teardown; }
     [ "$(operator jobs clean | grep -c '^local/cert:web./.*/0/default/cron/clean ')" = 2 ]
 }
 
+@test "two lines with the same inner lock, as convert advises, do not overlap on two hosts" {
+    inner='lockrun -w 1h --key=index --'
+    fires web1 "$inner sh -c 'echo update >>ran; sleep 2; echo end >>ran' # job: update" 3>&- &
+    within 30 test -e ran
+    fires web2 "$inner sh -c 'echo compact >>ran' # job: compact"
+    wait $!
+    runs_are update end compact
+}
+
 @test "M08: a name that matches no job is refused with the near ones, and a program finds its job" {
     fires web1 'seq 1 # job: invoices'
     exits 64 'did you mean shop/prod/invoices?' operator freeze invoces --until=1h --reason=x

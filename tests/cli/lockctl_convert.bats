@@ -107,6 +107,20 @@ END
     grep -- --max-run warnings
 }
 
+@test "a shared lock file and a local service get a warning, and a lock's wrapper names no job" {
+    run lockctl cron convert shop <<END
+0 1 * * * bin/run-with-lockfile.sh -n /srv/index.lock "/srv/script/update-index verbose=true"
+0 2 * * * bin/run-with-lockfile.sh -n /srv/index.lock /srv/script/compact
+0 3 * * * bin/run-with-lockfile.sh -n /srv/other.lock /srv/script/other
+0 4 * * * flock -w 60 /tmp/db dump
+0 5 * * * /usr/bin/flock /tmp/db vacuum
+0 6 * * * /etc/init.d/tracker check
+END
+    echo "$output"
+    [ "$(grep -oP '\d(?= has the lock file)|lock file of line \K\d' <<<"$output" | xargs)" = '2 1 5 4' ]
+    [[ $output == *'line 6 controls a service'* && $output == *'job: update-index'*'job: compact'* ]]
+}
+
 @test "a wrong namespace or an empty input prints no crontab" {
     exits 64 'is not valid' lockctl cron convert 'shop prod' </dev/null
     exits 64 empty lockctl cron convert shop </dev/null

@@ -11,6 +11,7 @@
 
 #include "base/file.h"
 #include "base/launch.h"
+#include "base/words.h"
 #include "cmd/lockctl/cron/exit_status.h"
 #include "cmd/lockctl/cron/host.h"
 #include "cmd/lockctl/cron/line_call.h"
@@ -294,10 +295,67 @@ static bool runs_in_background(const char *command)
     return false;
 }
 
+static bool controls_service(const char *command)
+{
+    struct shell_scan scan = {.rest = command};
+
+    while (shell_scan_next(&scan)) {
+        if (scan.kind == SHELL_PROGRAM &&
+            (hf_begins_with(scan.text, "/etc/init.d/") ||
+             shell_scan_is(&scan, "service supervisorctl systemctl")))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the first path in the command that seems to be a lock file, or "". */
+static struct phrase lock_file_of(const char *command)
+{
+    struct shell_scan scan = {.rest = command};
+    bool has_wrapper = false;
+
+    while (shell_scan_next(&scan)) {
+        struct phrase word = phrase_of("%.*s", (int)scan.size, scan.text);
+
+        if (scan.kind == SHELL_WORD &&
+            (strstr(word.text, ".lock") ||
+             (has_wrapper && strchr(word.text, '/'))))
+            return word;
+        has_wrapper |= shell_scan_is(&scan, "flock lckdo setlock");
+    }
+    return (struct phrase){""};
+}
+
+/* Returns an earlier line of another job with the same lock file, or NULL. */
+static const struct crontab_line *
+find_same_lock_file(const struct crontab_line *line)
+{
+    struct phrase file = lock_file_of(line->command);
+
+    for (const struct crontab_line *other = line->crontab->lines;
+         file.text[0] && other < line; other++) {
+        if (other->command && strcmp(other->command, line->command) != 0 &&
+            strcmp(lock_file_of(other->command).text, file.text) == 0)
+            return other;
+    }
+    return NULL;
+}
+
 static void warn_about(const struct crontab_line *line)
 {
     const struct crontab_line *first = first_equal(line);
+    const struct crontab_line *rival = find_same_lock_file(line);
 
+    if (rival)
+        lockctl_note("line %u has the lock file of line %u, which does not "
+                     "keep them apart on two hosts; in the result, replace "
+                     "that lock in both by lockrun -w 1h --key=NAME --",
+                     line->number, rival->number);
+    if (controls_service(line->command))
+        lockctl_note(
+            "line %u controls a service, but will run on only one host; to run "
+            "it on each, put it below LOCKRUN_OPTIONS=--class=default",
+            line->number);
     if (first != line && strcmp(first->schedule, line->schedule) == 0)
         lockctl_note("line %u equals line %u, so the two no longer run side by "
                      "side; for that, give them different names",
@@ -317,7 +375,7 @@ static void warn_about(const struct crontab_line *line)
         lockctl_note("line %u: only the last program of a pipeline can make it "
                      "fail; with bash, begin with set -o pipefail",
                      line->number);
-    if (exit_status_has_guard(line->command))
+    if (!rival && exit_status_has_guard(line->command))
         lockctl_note("line %u: if its test or lock skips the work on one host, "
                      "no other host runs it instead; remove that guard",
                      line->number);

@@ -20,8 +20,8 @@
 /* The words that many lines have. */
 #define FILLERS                                                                \
     "artisan bin bundle cd console do done etc exec fi flock home local log "  \
-    "logs manage null opt python2 rails rake run runner sbin srv true usr "    \
-    "var www"
+    "logs manage null opt python2 rails rake run run-one run-with-lockfile "   \
+    "runner sbin setlock srv true usr var www"
 /* What follows these options is not their value. */
 #define FLAGS "-- --quiet --silent --verbose -q -v"
 
@@ -199,7 +199,9 @@ static void add_words(struct proposal *line, const char *command, int depth)
     while (shell_scan_next(&scan)) {
         struct phrase word = unquote(&scan);
         bool is_inner_line =
-            has_shell && hf_word_index("-c -lc", " ", before.text) >= 0;
+            (has_shell && hf_word_index("-c -lc", " ", before.text) >= 0) ||
+            (*word.text == '/' && strchr(word.text, ' ') &&
+             !takes_value(before.text));
 
         if (scan.kind == SHELL_PROGRAM && !strchr(word.text, '=')) {
             prints = shell_scan_is(&scan, "echo printf");
