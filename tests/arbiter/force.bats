@@ -31,6 +31,11 @@ teardown() {
     exits 77 force-release lockctl release t/n/far --token "$token"
 }
 
+@test "force-release takes the name of a job" {
+    stuck fenced
+    exits 0 "$key" as daemon lockctl force-release "${key##*/}" --token "$token" --reason x --dry-run
+}
+
 @test "refusals and dry runs change nothing" {
     stuck fenced
     asks() { as "$1" lockctl force-release $key --token "${2:-$token}" --reason "${3:-x}" "${@:4}"; }

@@ -150,9 +150,9 @@ enum hf_err witnesses_check_lead(const struct witnesses *witnesses,
         name_file(witnesses->cluster, witness->files, name);
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
-            "%s/%s has epoch %" PRIu32 ", far above the cluster's. If that "
-                                       "epoch was used, add --above=%" PRIu32
-            ". Otherwise remove the file, and find out who wrote it",
+            "%s/%s has epoch %" PRIu32 ", far above the cluster's. "
+            "If that epoch was used, add --above=%" PRIu32 ". "
+            "Otherwise remove the file, and find out who wrote it",
             witness->url, name, witness->epoch, witness->epoch);
     }
     return HF_ERR_OK;

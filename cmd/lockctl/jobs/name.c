@@ -121,6 +121,16 @@ enum hf_err job_operand(struct lockctl *ctl, const char *operand,
     return err;
 }
 
+enum hf_err job_operand_key(struct lockctl *ctl, const char *operand,
+                            char key[HF_KEY_SIZE], struct hf_error *error)
+{
+    bool is_whole;
+
+    return job_is_name(operand)
+               ? job_operand(ctl, operand, key, &is_whole, error)
+               : operand_key(ctl, operand, key, error);
+}
+
 bool jobs_exist_below(struct lockctl *ctl, const char *prefix)
 {
     const struct job_query query = {.enough = NEAR_SEARCHED,

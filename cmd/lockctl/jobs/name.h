@@ -25,6 +25,10 @@ enum hf_err job_operand(struct lockctl *ctl, const char *operand,
                         char key[HF_KEY_SIZE], bool *is_whole,
                         struct hf_error *error);
 
+/* Like job_operand, for a command that takes no prefix. */
+enum hf_err job_operand_key(struct lockctl *ctl, const char *operand,
+                            char key[HF_KEY_SIZE], struct hf_error *error);
+
 /* Whether the open store knows a job below `prefix` that is not retired. After
  * an error the result is true. */
 bool jobs_exist_below(struct lockctl *ctl, const char *prefix);

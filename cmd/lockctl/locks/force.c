@@ -13,6 +13,7 @@
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/jobs/name.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
@@ -126,7 +127,7 @@ int lockctl_force_release(struct lockctl *ctl)
     struct hf_force_in *input = &request->in.force;
     struct hf_error error;
 
-    if (operand_key(ctl, ctl->opts.operands[0], request->key, &error))
+    if (job_operand_key(ctl, ctl->opts.operands[0], request->key, &error))
         return lockctl_fail(&error);
     if (!options->token || !options->why ||
         !hf_token_parse(options->token, strlen(options->token), &input->token))
@@ -165,12 +166,13 @@ int lockctl_force_release(struct lockctl *ctl)
 
 /* Expands the key `given`, which the approver has typed, into a full key, as
  * force-release does with its operand. The store is reopened, because
- * operand_key needs it closed. */
+ * job_operand_key needs it closed. */
 static enum hf_err complete_key(struct lockctl *ctl, const char *given,
                                 char key[HF_KEY_SIZE], struct hf_error *error)
 {
     lockctl_close(ctl);
-    if (operand_key(ctl, given, key, error) || lockctl_open(ctl, true, error))
+    if (job_operand_key(ctl, given, key, error) ||
+        lockctl_open(ctl, true, error))
         return error->code;
     return list_find_command_line(ctl, given, key, error);
 }

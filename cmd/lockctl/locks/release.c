@@ -12,12 +12,12 @@
 #include "api/token.h"
 #include "cli/phrase.h"
 #include "cmd/lockctl/call.h"
+#include "cmd/lockctl/jobs/name.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
 #include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
 
 enum outcome {
     RELEASED,
@@ -283,7 +283,7 @@ int lockctl_release(struct lockctl *ctl)
     struct hf_error error;
     int status;
 
-    if (operand_key(ctl, ctl->opts.operands[0], releasing.show.key, &error))
+    if (job_operand_key(ctl, ctl->opts.operands[0], releasing.show.key, &error))
         return lockctl_fail(&error);
     if (!token || !hf_token_parse(token, strlen(token), &releasing.token))
         return lockctl_failf(

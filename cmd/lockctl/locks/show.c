@@ -602,11 +602,8 @@ int lockctl_show(struct lockctl *ctl)
                           .epoch = {.kind = HF_REQUEST_EPOCH_SHOW}};
     const char *what = ctl->opts.operands[0];
     struct hf_error error;
-    bool is_whole;
 
-    if ((job_is_name(what)
-             ? job_operand(ctl, what, shown.show.key, &is_whole, &error)
-             : operand_key(ctl, what, shown.show.key, &error)) ||
+    if (job_operand_key(ctl, what, shown.show.key, &error) ||
         lockctl_open(ctl, true, &error) ||
         list_find_command_line(ctl, what, shown.show.key, &error) ||
         fetch_epoch(&shown, &error) || lockctl_call(ctl, &shown.show, &error) ||

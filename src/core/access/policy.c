@@ -471,7 +471,8 @@ bool hf_policy_allows_freeze(struct hf_op *op)
             continue;
         hf_op_fail(op, HF_ERR_DENIED,
                    "%s is not among the operators of class %s, which may lock "
-                   "these keys; ask one of them",
+                   "these keys; ask one of them, or do this on a server, as an "
+                   "operator or root",
                    display_name(&request->caller).text, class->name);
         return false;
     }
