@@ -7,6 +7,7 @@
 #include "arbiter/daemon/store.h"
 #include "arbiter/identity/identity.h"
 #include "base/duration.h"
+#include "base/words.h"
 
 enum { SNAPSHOT_OLD_S = 2 * 3600 }; /* four periods of the snapshot timer */
 
@@ -122,6 +123,15 @@ static void check_connections(const struct daemon *daemon,
                       daemon->connections_max);
 }
 
+/* The setting "arbiters" names proxies if it lacks this arbiter's address. */
+static const char *proxy_addresses(const struct arbiter_options *options)
+{
+    if (options->arbiters && options->address &&
+        hf_word_index(options->arbiters, ",", options->address) < 0)
+        return options->arbiters;
+    return "";
+}
+
 void daemon_run_checks(struct arbiter_platform *platform,
                        struct hf_health *health)
 {
@@ -143,7 +153,7 @@ void daemon_run_checks(struct arbiter_platform *platform,
         check_issuer(daemon->issuers.at[i], health);
     check_reload(daemon, health);
     check_connections(daemon, health);
-    peers_check(daemon->peers, health);
+    peers_check(daemon->peers, proxy_addresses(options), health);
     if (!daemon->peers && !arbiter_public_address(options, &own, &error))
         hf_health_add_server(
             health, options->address ? options->address : own.name, "", NULL);

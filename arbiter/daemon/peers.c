@@ -7,6 +7,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "base/words.h"
 #include "store/etcd/net/resolver.h"
 
 /* A connection has this long to be established. The next one follows at once.
@@ -137,7 +138,8 @@ struct hf_time peers_tick(struct peers *peers, struct hf_time now)
     return peers->next_at;
 }
 
-void peers_check(const struct peers *peers, struct hf_health *health)
+void peers_check(const struct peers *peers, const char *proxies,
+                 struct hf_health *health)
 {
     if (!peers)
         return;
@@ -147,6 +149,15 @@ void peers_check(const struct peers *peers, struct hf_health *health)
         const char *address = peers->named.at[i].authority;
         bool is_down = peers->missed[i] == MISSED_MAX;
 
+        if (is_down && hf_word_index(proxies, ",", address) >= 0) {
+            hf_health_add_server(health, address, "",
+                                 "the proxy does not answer");
+            hf_health_add(health, "arbiters", "", HF_CHECK_WARNING,
+                          "start the proxy there, and check that its port is "
+                          "open to the servers",
+                          "the proxy at %s does not answer", address);
+            continue;
+        }
         hf_health_add_server(health, address, "",
                              is_down ? "the arbiter does not answer" : NULL);
         if (is_down)

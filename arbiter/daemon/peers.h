@@ -22,7 +22,9 @@ enum hf_err peers_new(const char *addresses, const char *own_address,
 void peers_free(struct peers *peers);
 /* Do the work that is due. Returns when to call this again. */
 struct hf_time peers_tick(struct peers *peers, struct hf_time now);
-/* Add the check "arbiters", and the server of each arbiter. */
-void peers_check(const struct peers *peers, struct hf_health *health);
+/* Add the check "arbiters", and the server of each arbiter. `proxies` lists
+ * those of the addresses at which a proxy listens instead, and may be "". */
+void peers_check(const struct peers *peers, const char *proxies,
+                 struct hf_health *health);
 
 #endif

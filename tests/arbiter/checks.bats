@@ -131,3 +131,9 @@ as_web1() {
     doctor_says ok arbiters
     servers_are '127.0.0.1 True up' 'localhost True up'
 }
+
+@test "a dead proxy is not called an arbiter" {
+    echo 'arbiters: [localhost:2]' >arbiter.yaml
+    arbiter_start --config=arbiter.yaml --address=127.0.0.1:1
+    reported warning arbiters 'the proxy at localhost:2 does not answer'
+}
