@@ -82,6 +82,7 @@ include tests/package/local.mk
 include tests/hosts/local.mk
 include tests/upgrade/local.mk
 include tests/recovery/local.mk
+include tests/scaling/local.mk
 include tests/monitoring/local.mk
 include tests/comparison/local.mk
 include tests/release/local.mk
