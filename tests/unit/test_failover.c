@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "api/wire.h"
+#include "client/remote/failover.h"
 #include "client/remote/remote.h"
 #include "client/session/session.h"
 #include "tests/lib/cmocka_all.h"
@@ -363,6 +364,33 @@ static void without_answers_the_job_ends_on_time(void **state)
     assert_int_equal(world.now, world.renewed_at + 63500);
 }
 
+/* Behind a proxy, one attempt may wait for a dead arbiter while the others are
+ * answered. */
+static void a_silent_attempt_does_not_hide_an_answer(void **state)
+{
+    struct hf_failover failover = {
+        .http = &world.http,
+        .request = {.method = "GET", .target = "/v1/locks"},
+        .plan = {.timeout = HF_FAILOVER_TIMEOUT,
+                 .hedge_after = HF_FAILOVER_HEDGE}};
+    struct hf_error error;
+
+    (void)state;
+    hold(1, 60000);
+    hf_failover_begin(&failover, now());
+    assert_false(hf_failover_step(&failover, now()));
+    world.now += 10000;
+    assert_false(hf_failover_step(&failover, now()));
+    net_cancel(&world.http, &failover.calls[1]);
+    failover.calls[1].status = 503;
+    world.now += 15000;
+    assert_true(hf_failover_step(&failover, now()));
+    assert_int_equal(hf_failover_error(&failover, &error), HF_ERR_UNAVAILABLE);
+    hf_failover_clear(&failover);
+    assert_non_null(strstr(error.text, "does not answer"));
+    assert_non_null(strstr(error.text, "status 503"));
+}
+
 static void a_client_stays_with_the_address_that_answered(void **state)
 {
     (void)state;
@@ -681,6 +709,7 @@ int main(void)
         cmocka_unit_test(answers_of_ten_seconds_cost_at_most_two_hedges),
         cmocka_unit_test(a_job_survives_a_blackout_at_any_moment),
         cmocka_unit_test(without_answers_the_job_ends_on_time),
+        cmocka_unit_test(a_silent_attempt_does_not_hide_an_answer),
         cmocka_unit_test(a_client_stays_with_the_address_that_answered),
         cmocka_unit_test(no_error_of_a_proxy_hides_the_next_address),
         cmocka_unit_test(a_job_leaves_a_cut_off_arbiter_behind_a_balancer),

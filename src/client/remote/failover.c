@@ -263,7 +263,8 @@ bool hf_failover_step(struct hf_failover *failover, struct hf_time now)
 static struct hf_error cause_at(const struct hf_failover *failover,
                                 size_t address)
 {
-    struct hf_error cause = failover->causes[address];
+    const struct hf_error *finished = &failover->causes[address];
+    struct hf_error cause = *finished;
 
     for (size_t i = 0; i < HF_RETRY_SLOTS && !is_refusal(&cause); i++) {
         const struct hf_http_call *call = &failover->calls[i];
@@ -275,6 +276,11 @@ static struct hf_error cause_at(const struct hf_failover *failover,
                                call->is_sent ? "" : ": stuck in ",
                                call->is_sent ? "" : call->stage);
     }
+    /* A silent attempt must not hide the result of another. Behind a proxy, it
+     * may wait for a dead arbiter while a live one has said what is wrong. */
+    if (finished->code && strcmp(cause.text, finished->text) != 0)
+        (void)hf_error_set(&cause, cause.code, "%s; %s", cause.text,
+                           finished->text);
     return cause;
 }
 
