@@ -21,6 +21,9 @@ start_sleeper() {
     within 60 on "$1" "test -e $2.started"
 }
 
+# Runs jobs with so many keys at once that Envoy sends some to each arbiter.
+run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -- true'; }
+
 @test "three servers run jobs, and post to a chat" {
     hub ip address add $hub_address/24 dev br0
     hub ip link set lo up
@@ -122,7 +125,11 @@ start_sleeper() {
     jobs_are_undisturbed
 }
 
-@test "a dead server of each cluster is replaced, and has all its duties again" {
+@test "a server of each cluster dies, which fails no job; its replacement has all its duties" {
+    # The first jobs leave Envoy with open connections to the servers that then fall silent.
+    run_many_jobs
+    for name in s3 e3; do hub ip link set vb-$name down; done
+    run_many_jobs
     for name in s3 e3; do power_off $name; done
     new_servers s3 e3
     guide 'Replace a dead server'
@@ -173,6 +180,7 @@ start_sleeper() {
 }
 
 @test "the second cluster is lost; the first serves on, and names it" {
+    run_many_jobs
     for name in e1 e2 e3; do power_off $name; done
     doctor_says s1 2 '^failure +majority .*east'
     exits 69 east web1 'lockctl ls'
@@ -236,7 +244,7 @@ start_sleeper() {
             [ "$rows" = 0 ]
             run audit "who ${short_key[$cluster]} --at=@$time --sink=$sink --json" </dev/null
             echo "$token: $output"
-            [[ $status = 2 && $output == *restored* ]]
+            [[ $status = 2 && $output == *'"gaps":[{'* ]]
         done <"$D/lost"
     done
     audit "check --sink=$sink"
