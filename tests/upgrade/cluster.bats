@@ -34,6 +34,7 @@ news() { grep -m 1 "^ \{7\}.*$1" "$HF_SRC/NEWS"; }
     tar -c holdfast_*.deb | on web1 'tar -x; dpkg -i *.deb'
     guide 'Set up'
     guide 'Enroll a host'
+    guide 'Back up the servers'
     becomes_healthy
 }
 
@@ -112,7 +113,6 @@ news() { grep -m 1 "^ \{7\}.*$1" "$HF_SRC/NEWS"; }
 }
 
 @test "the long job has kept its lock, and passes it on to the waiter" {
-    guide 'Back up the servers'
     becomes_healthy
     job_lives
     on web1 'test ! -e waiter.token; touch end'
