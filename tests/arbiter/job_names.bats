@@ -69,6 +69,14 @@ teardown() { arbiter_teardown; }
     [ "$(operator complete jobs inv) $(operator complete jobs shop/)" = "invoices shop/prod/invoices" ]
 }
 
+@test "jobs lists the problems, and then what runs next" {
+    has_crontab web1 '0 23 * * * root true # job: a' '0 5 * * * root true # job: b' \
+        '0 9 * * * root true # job: c' '0 22 * * * root false # job: d'
+    fires web1 'true # job: b'
+    exits 1 '' fires web1 'false # job: d'
+    [ "$(operator jobs | grep -oP '^shop/prod/\K. ' | xargs)" = 'd b c a' ]
+}
+
 @test "M09: a terminal of 80 columns has the name, the state and the times" {
     has_crontab web1 '30 4 * * * root exit 2 # job: thaw-expired-holds'
     exits 2 '' fires web1 'exit 2 # job: thaw-expired-holds'

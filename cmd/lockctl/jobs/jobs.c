@@ -480,11 +480,26 @@ static bool knows_a_job(const struct listing *listing)
            (totals[HF_JOB_RETIRED] && !listing->key[0]);
 }
 
+/* Healthy jobs are listed in the order in which they will run. */
+static int64_t rank_of(const struct hf_job_info *job)
+{
+    bool is_healthy = job->state == HF_JOB_NEW || job->state == HF_JOB_OK;
+
+    if (job->state < HF_JOB_NEW)
+        return job->state;
+    if (is_healthy && job->next_ms)
+        return job->next_ms;
+    return INT64_MAX;
+}
+
 static int problems_first(const void *left, const void *right)
 {
     const struct history_job *a = left, *b = right;
-    int order = a->info.state - b->info.state;
+    int64_t a_rank = rank_of(&a->info), b_rank = rank_of(&b->info);
+    int order = (a_rank > b_rank) - (a_rank < b_rank);
 
+    if (!order)
+        order = a->info.state - b->info.state;
     if (!order)
         order = strcmp(a->info.last.key, b->info.last.key);
     return order ? order : (a->owner > b->owner) - (a->owner < b->owner);

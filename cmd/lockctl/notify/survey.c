@@ -76,10 +76,14 @@ static void see_job(struct survey *survey, enum notify_source source,
     struct phrase command = phrase_of(
         "lockctl %s %s", job->failures || has_recovered ? "history" : "jobs",
         job->last.key);
+    /* "No longer removed" would be wrong for a job that was retired. */
+    const char *state = job->state == HF_JOB_REMOVED
+                            ? "listed as removed"
+                            : hf_job_state_names[job->state];
     const struct finding finding = {
         .source = source,
         .subject = subject.text,
-        .state = hf_job_state_names[has_recovered ? HF_JOB_FAILED : job->state],
+        .state = has_recovered ? hf_job_state_names[HF_JOB_FAILED] : state,
         .text = text.text,
         .command = source == SOURCE_JOBS ? command.text : "",
         .recovery_id = has_recovered ? job->recovery.at_ms : 0,
