@@ -493,6 +493,7 @@ int lockctl_doctor(struct lockctl *ctl)
     const char *store = hf_store_name(ctl->options.store).text;
     struct hf_config config = {.store = NULL};
     struct hf_error error;
+    bool is_on_socket;
 
     if (ctl->options.is_json) {
         hf_json_begin_line(&doctor.json, &ctl->out);
@@ -510,6 +511,7 @@ int lockctl_doctor(struct lockctl *ctl)
         report_check(&doctor, FAILURE, "settings", "this host",
                      "see lockctl config", "%s", error.text);
     check_job(&doctor);
+    is_on_socket = doctor.http && doctor.http->is_local;
     if (doctor.http) {
         check_all(&doctor);
         doctor.http->ops->close(doctor.http);
@@ -521,10 +523,10 @@ int lockctl_doctor(struct lockctl *ctl)
         hf_json_text(&doctor.json, "level", level_names[doctor.worst]);
         hf_json_end_line(&doctor.json);
     } else {
-        (void)hf_buf_printf(&ctl->out, "%u of %u checks have passed\n",
-                            doctor.counts[OK],
-                            doctor.counts[OK] + doctor.counts[WARNING] +
-                                doctor.counts[FAILURE]);
+        (void)hf_buf_printf(
+            &ctl->out, "%u of %u checks have passed%s\n", doctor.counts[OK],
+            doctor.counts[OK] + doctor.counts[WARNING] + doctor.counts[FAILURE],
+            is_on_socket ? "; only this machine's arbiter was asked" : "");
     }
     return (int)doctor.worst;
 }

@@ -136,7 +136,7 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
     arbiter_stop
     [ "$(stat -c %a webhook)" = 600 ]
     notifier_start
-    told '^PROBLEM arbiter on '
+    told '^PROBLEM arbiter on .*: it does not answer'
 }
 
 @test "thousands of open failures hide no new one" {

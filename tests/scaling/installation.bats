@@ -59,6 +59,7 @@ run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -
             on $name 'install /dev/stdin /usr/bin/envoy'
     done
     for block in 1 2 3 4; do scaling Envoy $block; done
+    on locks 'systemctl is-active holdfast-envoy.service'
     jobs_are_undisturbed
 }
 

@@ -187,7 +187,8 @@ static enum hf_err read_health(struct survey *survey, struct hf_health *health,
     lockctl_await_http(survey->ctl, survey->http, &call,
                        hf_time_add(sys->steady(sys), HEALTH_LIMIT));
     if (!call.status)
-        err = hf_error_set(error, HF_ERR_UNAVAILABLE, "%s", call.error.text);
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE, "it does not answer: %s",
+                           call.error.text);
     else if (call.status != 200 || !call.answer.size)
         err =
             hf_error_set(error, HF_ERR_UNAVAILABLE,
