@@ -16,6 +16,11 @@ most_repeats() {
     grep -oE '^(PROBLEM|OVER) [^ ]+ [^ ]+' "$D/backups/posted" | sort | uniq -c | sort -n | awk 'END { print $1 }'
 }
 
+# has_told_ends N: the headlines count so many problems as over.
+has_told_ends() {
+    [ "$(grep -oP '^Holdfast on .* \K\d+(?= over)' "$D/backups/posted" | awk '{ n += $1 } END { print n }')" = "$1" ]
+}
+
 @test "one setting makes the servers post" {
     set_up_chat
     recipe docs/cron.md 'keep_output' | on s1 'sh -e'
@@ -49,6 +54,7 @@ most_repeats() {
     (($(count_told '^Holdfast on') - before <= 3))
     on s1 'lockctl forget many/jobs/ >/dev/null'
     told 60 '^OVER job many/jobs/'
+    within 60 has_told_ends 300
     [ "$(most_repeats)" = 1 ]
 }
 
