@@ -200,6 +200,8 @@ END
     local drill="lockctl cluster drill --identity=holdfast-backup.key $place main s2"
     on web1 'systemctl stop "writer-*"'
     on s1 'systemctl start holdfast-snapshot'
+    # The second clusters of the earlier steps would count for another hour.
+    on s1 "rm -f $place/main/backups/lower-epoch.json"
     on spare "ip link set host0 down; ip address add ${ip[s1]} dev lo
         lockctl cluster unpack --identity=holdfast-backup.key $place main s1
         systemctl start holdfast-arbiter; lockctl cluster restore --yes --now s1"
