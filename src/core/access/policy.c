@@ -744,10 +744,16 @@ static bool allows_now(struct hf_op *op, const struct hf_class *class)
     return hf_quota_pay(op, class);
 }
 
-/* No rule of a class keeps the notifier from its lock. */
+/* The notifier gets its lock whatever clients and keys the classes name. */
 static bool is_notifier(const struct hf_request *request)
 {
     return request->caller.sees_all && strcmp(request->key, HF_NOTIFY_KEY) == 0;
+}
+
+static bool allows_notifier(struct hf_op *op, const struct hf_class *class)
+{
+    return allows_mode(op, class) && allows_wait(op, class) &&
+           allows_lease(op, class);
 }
 
 bool hf_policy_admits(struct hf_op *op)
@@ -764,7 +770,8 @@ bool hf_policy_admits(struct hf_op *op)
         return false;
     if (row->rules == HF_RULES_SESSION)
         return allows_session(op, class);
-    return (is_notifier(op->request) || allows_lock(op, class)) &&
+    return (is_notifier(op->request) ? allows_notifier(op, class)
+                                     : allows_lock(op, class)) &&
            (row->rules == HF_RULES_LOCK || allows_now(op, class));
 }
 
@@ -814,10 +821,11 @@ bool hf_policy_still_allows(struct hf_op *op)
     else if (is_outdated(op, class))
         hf_op_fail(op, HF_ERR_OUTDATED,
                    "class %s has just been changed; begin again", class->name);
+    else if (is_notifier(op->request))
+        return allows_mode(op, class) && allows_lease(op, class);
     else
-        return is_notifier(op->request) ||
-               (allows_client(op, class) && allows_mode(op, class) &&
-                allows_key(op, class) && allows_lease(op, class));
+        return allows_client(op, class) && allows_mode(op, class) &&
+               allows_key(op, class) && allows_lease(op, class);
     return false;
 }
 
