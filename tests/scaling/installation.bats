@@ -21,6 +21,14 @@ start_sleeper() {
     within 60 on "$1" "test -e $2.started"
 }
 
+# Starts the long job again after it has lost its lock, and checks that its token has risen.
+restart_long_job() {
+    local before
+    before=$(on web1 'cat token; rm token; systemctl reset-failed long')
+    start_long_job
+    [ "$(on web1 'cat token')" -gt "$before" ]
+}
+
 # Runs jobs with so many keys at once that Envoy sends some to each arbiter.
 run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -- true'; }
 
@@ -79,10 +87,11 @@ run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -
 }
 
 @test "a second cluster is set up behind Envoy" {
-    guide_edit='/^arbiters:/d; /^tiers:/a arbiters: [locks:7420, locks2:7420]'
+    edit_map 1 s1 s2 s3
     scaling 'Add a cluster' 1
     jobs_are_undisturbed
     in_parallel 'dpkg -i packages/*.deb' e1 e2 e3
+    edit_map 2 s1
     scaling 'Add a cluster' 2
     for name in locks locks2; do
         on $name 'sed -i -E "s/num_retries: 2/num_retries: 5/
@@ -94,6 +103,7 @@ run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -
 }
 
 @test "keys move to the second cluster, and no job with another key is refused" {
+    edit_map 2 s2 s3
     scaling 'Add a cluster' 3
     resumes east
     jobs_are_undisturbed
@@ -208,6 +218,28 @@ run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -
     (($(tail -n 1 "$D/minutes") >= EPOCHSECONDS / 60 - 1))
 }
 
+@test "the first cluster is lost with the policy; the second serves on, also after a restart" {
+    on s1 'systemctl start holdfast-snapshot'
+    forget_messages
+    for name in s1 s2 s3; do power_off $name; done
+    doctor_says e1 2 '^failure +majority .*main'
+    told 180 '^PROBLEM .*main'
+    on e2 'systemctl restart holdfast-arbiter; lockrun -w 30 --key=shop/orders/hello -- true'
+    on e1 'systemctl start holdfast-snapshot'
+    within 90 on web1 'systemctl is-failed -q long'
+    never_failed east
+}
+
+@test "the first cluster is rebuilt from its backup" {
+    new_servers s1 s2 s3
+    rebuild
+    guide 'Serve from the survivor' 2
+    resumes main
+    restart_long_job
+    all_become_healthy
+    jobs_are_undisturbed
+}
+
 @test "all servers are lost, with grants that were not copied; the long job is stopped" {
     in_parallel 'systemctl start holdfast-snapshot; systemctl stop holdfast-audit' $servers
     jobs_are_undisturbed
@@ -224,9 +256,7 @@ run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -
     in_east rebuild
     in_east guide 'Serve from the survivor' 2
     resumes east
-    before=$(on web1 'cat token; rm token; systemctl reset-failed long')
-    start_long_job
-    [ "$(on web1 'cat token')" -gt "$before" ]
+    restart_long_job
     on s1 'lockctl policy apply'
     guide 'Renew the credentials of a host'
     all_become_healthy
@@ -235,8 +265,8 @@ run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -
 
 @test "ClickHouse has each grant once or shows the gap, and so does the archive" {
     for cluster in main east; do await_copy $cluster; done
-    # east has been restored twice, and main once.
-    [ "$(count_gaps)" = 3 ]
+    # Each cluster has been restored twice.
+    [ "$(count_gaps)" = 4 ]
     on e1 'systemctl start holdfast-archive'
     audit 'verify s3://audit/holdfast'
     for cluster in main east; do
@@ -250,7 +280,7 @@ run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -
     done
     audit "check --sink=$sink"
     audit 'export --sink=s3://audit/holdfast' >"$D/archived"
-    [ "$(grep -c '"change":"missed"' "$D/archived")" = 3 ]
+    [ "$(grep -c '"change":"missed"' "$D/archived")" = 4 ]
     for cluster in main east; do
         [ "$(grep '"change":"granted"' "$D/archived" | grep -F "${short_key[$cluster]}" |
             grep -cFf <(cut -d ' ' -f 1 "$D/$cluster.tokens"))" = \
@@ -296,6 +326,6 @@ run_many_jobs() { on web1 'seq 24 | xargs -P 24 -I N lockrun --key=jobs/many/N -
     in_parallel 'systemctl start holdfast-archive' $servers
     all_become_healthy
     jobs_are_undisturbed
-    [ "$(count_gaps)" = 3 ]
+    [ "$(count_gaps)" = 4 ]
     [ -z "$(runs_of report | uniq -d)" ]
 }

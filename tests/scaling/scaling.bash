@@ -28,6 +28,18 @@ in_parallel() {
     for pid in "${pids[@]}"; do wait "$pid"; done
 }
 
+# edit_map N SERVER...: put the Nth map of docs/scaling.md into their arbiter.yaml. They are behind
+# Envoy, and so keep their setting arbiters.
+edit_map() {
+    local name map
+    map=$(awk -v n="$1" '/^```/ { on = $0 == "```yaml" && ++seen == n; next } on && !/^arbiters:/' \
+        "$HF_SRC/docs/scaling.md")
+    for name in "${@:2}"; do
+        on "$name" "awk '/^[^ ]/ { is_map = /^(store|clusters|tiers):/ } !is_map' \
+            /etc/holdfast/arbiter.yaml >rest; cat rest - >/etc/holdfast/arbiter.yaml" <<<"$map"
+    done
+}
+
 name_the_hub() { in_parallel "echo $hub_address ch minio >>/etc/hosts" "$@"; }
 
 # new_servers NAME...: boot new machines that have only the packages.
