@@ -34,7 +34,7 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
 
 @test "a host is enrolled; its certificate opens the arbiters, but not etcd" {
     guide 'Enroll a host'
-    guide 'Enroll a host' 2
+    guide "Use a host's credentials in other programs"
     # The arbiters check each other every two seconds.
     within 60 on web1 'lockctl doctor'
     on web1 'systemctl is-enabled holdfast-renew.timer
