@@ -14,6 +14,9 @@ struct sim_dialer {
     struct hf_dialer dialer; /* Must be the first member. */
     struct machine *machine;
     struct task *task;
+    /* The endpoint whose name is being looked up, or NULL. */
+    struct hf_endpoint *unresolved;
+    struct hf_time resolved_at;
 };
 
 struct sim_channel {
@@ -175,17 +178,22 @@ static struct hf_channel *dial(struct hf_dialer *base,
     return &channel->channel;
 }
 
-static bool resolve(struct hf_dialer *dialer, struct hf_time now)
+static bool resolve(struct hf_dialer *base, struct hf_time now)
 {
-    (void)dialer;
-    (void)now;
-    return false;
+    struct sim_dialer *dialer = (struct sim_dialer *)base;
+
+    if (!dialer->unresolved || !hf_time_reached(dialer->resolved_at, now))
+        return false;
+    dialer->unresolved->address_size = sizeof(dialer->machine->index);
+    dialer->unresolved = NULL;
+    return true;
 }
 
-static struct hf_time resolve_at(const struct hf_dialer *dialer)
+static struct hf_time resolve_at(const struct hf_dialer *base)
 {
-    (void)dialer;
-    return HF_TIME_NEVER;
+    const struct sim_dialer *dialer = (const struct sim_dialer *)base;
+
+    return dialer->unresolved ? dialer->resolved_at : HF_TIME_NEVER;
 }
 
 static void refresh(struct hf_dialer *dialer)
@@ -245,7 +253,7 @@ static const struct hf_dialer_ops dialer_ops = {
 };
 
 struct hf_dialer *dialer_new(struct machine *machine, struct cluster *cluster,
-                             size_t first)
+                             size_t first, int64_t lookup_time)
 {
     struct sim_dialer *dialer = world_alloc(sizeof(*dialer));
     struct hf_endpoint_list *endpoints = &dialer->dialer.endpoints;
@@ -254,9 +262,15 @@ struct hf_dialer *dialer_new(struct machine *machine, struct cluster *cluster,
     dialer->dialer.fd = -1;
     dialer->machine = machine;
     dialer->task = task_current();
-    for (size_t i = 0; i < cluster->member_count; i++)
-        add_endpoint(
-            endpoints,
-            cluster->members[(first + i) % cluster->member_count].machine);
+    for (size_t i = 0; i < cluster->member_count; i++) {
+        size_t member = (first + i) % cluster->member_count;
+
+        add_endpoint(endpoints, cluster->members[member].machine);
+        if (member == 0 && lookup_time) {
+            dialer->unresolved = &endpoints->at[i];
+            dialer->unresolved->address_size = 0;
+            dialer->resolved_at.ns = machine_steady(machine).ns + lookup_time;
+        }
+    }
     return &dialer->dialer;
 }

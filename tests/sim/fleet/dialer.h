@@ -13,9 +13,10 @@
  * Create a dialer for the current task (a simulated process, see task.h). The
  * task is woken whenever a packet arrives on a channel. The dialer's list of
  * endpoints begins with the member whose index is `first`, modulo the number of
- * members. The dialer's `close` operation frees it.
+ * members. Member 0 has no address until `lookup_time` has passed. The dialer's
+ * `close` operation frees it.
  */
 struct hf_dialer *dialer_new(struct machine *machine, struct cluster *cluster,
-                             size_t first);
+                             size_t first, int64_t lookup_time);
 
 #endif

@@ -250,7 +250,8 @@ static enum hf_err add_shard(struct server *server, size_t index,
     snprintf(host, sizeof(host), "%s.%d", server->machine->name,
              server->replacements);
     if (hf_etcd_new(&server->machine->sys, &options,
-                    dialer_new(server->machine, cluster, server->index),
+                    dialer_new(server->machine, cluster, server->index,
+                               server->lookup_time),
                     disk_open(&server->disk, index), etcd, error))
         return error->code;
     if (fleet.plan.cluster_count > 1)

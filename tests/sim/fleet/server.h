@@ -33,6 +33,8 @@ struct server {
     const struct hf_class *missing_class;
     /* The cluster that a restore has told the arbiter to use, or NULL. */
     struct cluster *only_cluster;
+    /* How long a starting arbiter needs to look up the name of member 0. */
+    int64_t lookup_time;
     /* How often the machine was replaced. This is part of its host name. */
     int replacements;
     /* Whether the disk has ever been wiped. */

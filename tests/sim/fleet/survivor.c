@@ -10,6 +10,7 @@
 #include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/records.h"
 #include "tests/sim/fleet/task.h"
 #include "tests/sim/fleet/verdict.h"
 
@@ -29,6 +30,7 @@ static struct hf_sim_random *generator;
 static bool is_partition;    /* The lost servers run, but are cut off. */
 static int64_t old_advances; /* how many are tried on the lost servers */
 static bool has_missed_epochs;
+static bool is_tie; /* Both restores get the same time. */
 static bool is_over;
 static int actors; /* the tasks that must end before the last checks */
 
@@ -198,6 +200,7 @@ static void return_servers(void *argument)
     for (size_t i = 1; !is_partition && i < SERVERS; i++) {
         member_start(&old->members[i]);
         task_sleep(between(generator, 0, 5 * SECOND));
+        fleet.servers[i].lookup_time = choose(generator, CHOICE_LOOKUP_MS) * MS;
         server_start(&fleet.servers[i]);
     }
     may_overlap_until = MIN(may_overlap_until, world.now + NOTICE_LIMIT);
@@ -305,6 +308,21 @@ static void check_one_cluster_is_left(void)
 
 /* ---- a restore on both sides ---- */
 
+/* Make the data look as if it had once been restored by a clock that was years
+ * ahead. Every restore of it then gets that time plus 1 ms. */
+static void date_in_the_future(struct etcd_data *data)
+{
+    const Hf__KeyValue *record =
+        etcd_data_get(data, RECORD_STORE, etcd_data_revision(data));
+    char value[4096];
+    int size = snprintf(
+        value, sizeof(value), "{\"restored_at_ms\":4000000000000,%.*s",
+        (int)record->value.len - 1, (const char *)record->value.data + 1);
+
+    hf_assert((size_t)size < sizeof(value));
+    etcd_data_change(data, RECORD_STORE, value);
+}
+
 static void restore_on_far_side(struct etcd_data *snapshot, bool knows_others)
 {
     struct server *server = &fleet.servers[1];
@@ -313,6 +331,9 @@ static void restore_on_far_side(struct etcd_data *snapshot, bool knows_others)
     server_kill(server);
     member_stop(&old->members[2]);
     member_secede(&old->members[1], &restored_earlier, snapshot);
+    /* The lower id loses a tie, and the checks expect this side to lose. */
+    if (is_tie)
+        restored_earlier.id = 1;
     if (knows_others)
         publish_left_out(&restored_earlier, 0, 2);
     server->only_cluster = &restored_earlier;
@@ -328,6 +349,9 @@ static void restore_on_both_sides(struct etcd_data *snapshot)
     enum { NONE, EARLIER, LATER };
     int64_t unaware = between(generator, NONE, LATER);
 
+    is_tie = choose(generator, CHOICE_SAME_TIME);
+    if (is_tie)
+        date_in_the_future(snapshot);
     is_partition = has_missed_epochs = true;
     lose_servers();
     restore_on_far_side(etcd_data_copy(snapshot, 0), unaware != EARLIER);
