@@ -132,15 +132,14 @@ static void ask_for_run(enum hf_answer expected)
     assert_int_equal(grant.answer, expected);
 }
 
-/* Take a lock that is no job until its release reports an outcome. */
-static void lock_and_report(int lost_releases, bool is_at_job_limit)
+/* Release the grant with an outcome. */
+static void report(int lost_releases, bool is_at_job_limit)
 {
     struct hf_request release = {.kind = HF_REQUEST_RELEASE,
                                  .is_at_job_limit = is_at_job_limit,
                                  .in.hold.result.ending = HF_ENDING_EXIT};
     struct hf_hold_ref hold = {.key = KEY};
 
-    ask(&grant);
     hold.token = grant.out.acquire.token;
     release.session = grant.session;
     hf_request_set_hold(&release, &hold);
@@ -149,6 +148,13 @@ static void lock_and_report(int lost_releases, bool is_at_job_limit)
     assert_int_equal(release.answer, HF_ANSWER_DONE);
     assert_true(exchange_record(NULL).has_new_outcome);
     hf_request_clear(&release);
+}
+
+/* Take a lock that is no job until its release reports an outcome. */
+static void lock_and_report(int lost_releases, bool is_at_job_limit)
+{
+    ask(&grant);
+    report(lost_releases, is_at_job_limit);
 }
 
 static void a_current_index_saves_the_read_of_a_grant(void **state)
@@ -191,6 +197,16 @@ static void a_repeated_release_reopens_no_period(void **state)
     assert_int_equal(exchange_record(NULL).counted.run.started_ms, 500);
 }
 
+static void a_repeated_release_keeps_what_was_written_in_the_run(void **state)
+{
+    (void)state;
+    begin(NEVER_RAN, NULL);
+    ask_for_run(HF_ANSWER_GRANTED);
+    (void)exchange_record("{\"version\":1,\"listed_ms\":700}");
+    report(3, false);
+    assert_int_equal(exchange_record(NULL).listed_ms, 700);
+}
+
 static void a_record_that_the_index_lacks_needs_no_room(void **state)
 {
     (void)state;
@@ -226,6 +242,8 @@ int main(void)
         cmocka_unit_test_teardown(an_old_index_allows_no_second_run, end),
         cmocka_unit_test_teardown(an_old_index_skips_no_run, end),
         cmocka_unit_test_teardown(a_repeated_release_reopens_no_period, end),
+        cmocka_unit_test_teardown(
+            a_repeated_release_keeps_what_was_written_in_the_run, end),
         cmocka_unit_test_teardown(a_record_that_the_index_lacks_needs_no_room,
                                   end),
         cmocka_unit_test_teardown(a_grant_keeps_the_output_that_the_index_omits,

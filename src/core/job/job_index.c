@@ -307,7 +307,7 @@ bool hf_job_index_recall(struct hf_op *op, const char *key)
         hf_job_forget(op);
         return false;
     }
-    op->job.is_from_index = true;
+    op->job.is_cached = true;
     return true;
 }
 

@@ -89,7 +89,7 @@ bool hf_job_index_add_crontabs(struct hf_core *core,
                                const struct hf_cron_list *list);
 
 /*
- * Remember in op->job what the index has for `key`, with `is_from_index` set.
+ * Remember in op->job what the index has for `key`, with `is_cached` set.
  * op->paths must be those of `key`. Returns false if the record has to be read
  * from the store instead.
  */

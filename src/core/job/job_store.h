@@ -20,9 +20,10 @@ struct hf_op;
  * record, it assumes that there is none. */
 struct hf_stored_job {
     bool is_read;
-    /* It is from the index of jobs, and may be out of date. So it may only be
-     * used for a write with hf_job_guard, and never for an answer. */
-    bool is_from_index;
+    /* It is from the index of jobs or the cache of grants, and may be out of
+     * date. So it may only be used for a write with hf_job_guard, and never for
+     * an answer. */
+    bool is_cached;
     /* The record cannot be parsed. A write replaces it. */
     bool is_damaged;
     uint64_t revision;     /* of the record's last change; 0 if it is absent */

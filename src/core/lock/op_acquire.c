@@ -1026,7 +1026,7 @@ static void acquire_answer(struct hf_op *op, struct hf_send *send)
 {
     (void)send;
     /* The copy from the index serves for one try only. */
-    if (op->job.is_from_index)
+    if (op->job.is_cached)
         hf_job_forget(op);
     if (op->request && is_put_rejected(op))
         op->request->out.acquire.possible_writes--;

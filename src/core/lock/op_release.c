@@ -98,8 +98,8 @@ static void remember_job(struct hf_op *op, const struct hf_record *record)
  * No release may fail because others keep writing the record. While our hold
  * exists they cannot change what it says about periods. So in the end we
  * overwrite what they have written since our last read. Shared holders do so
- * from the start, because many of them may end at once. A copy from the index
- * is always checked, because it may be older than our hold.
+ * from the start, because many of them may end at once. A cached copy is always
+ * checked, because it may be as old as our hold, or older.
  */
 static bool put_job(struct hf_op *op, const struct hf_holder *next)
 {
@@ -120,7 +120,7 @@ static bool put_job(struct hf_op *op, const struct hf_holder *next)
     if (grants)
         hf_job_grant(&job, next);
     op->u.release.leaves_job_idle = !job.unfinished.run.started_ms;
-    if (grants || op->job.is_from_index ||
+    if (grants || op->job.is_cached ||
         (release->hold.mode == HF_EXCLUSIVE &&
          release->retries < RETRIES_MAX / 2))
         hf_job_guard(op);
@@ -307,6 +307,7 @@ static void remember_written_job(struct hf_op *op, const struct hf_value *value,
                                      .changed = revision};
 
     remember_job(op, &record);
+    op->job.is_cached = true;
 }
 
 /*
