@@ -151,6 +151,43 @@ restore_onto_survivor() {
     job_ends_well
 }
 
+@test "of two restores with the same time and the same epoch, only one stays in service" {
+    local name record winner loser
+    local -A id_of
+    store_record() { "$etcdctl" --endpoints="$etcd_urls" get --print-value-only /holdfast/store; }
+    fleet_start old
+    at old lockrun --key=t/n/before -- true
+    stop old
+    # The data was once restored by a clock that was years ahead.
+    record=$(store_record)
+    "$etcdctl" --endpoints="$etcd_urls" put /holdfast/store "{\"restored_at_ms\":4000000000000,${record:1}"
+    "$etcdctl" --command-timeout=60s --endpoints="$etcd_urls" snapshot save snapshot
+    etcd_kill one 0
+
+    for name in a b; do
+        "$etcdutl" snapshot restore snapshot --data-dir=$name.etcd/m0 --initial-cluster-token=$name
+        etcd_cluster $name.etcd 1 --unsafe-no-fsync
+        link_url_of[$name]=$etcd_urls
+        port_of[$name]=$(free_port)
+        serve $name
+        within 60 grep sealing $name.log
+        within 60 at $name lockctl epoch advance --above=1000 --now --yes --reason=restored
+        (($(at $name lockrun -w 30 --key=t/n/k -- printenv LOCK_TOKEN) >> 48 == 1001))
+        store_record | grep -F '"restored_at_ms":4000000000001'
+        id_of[$name]=$(store_record | grep -oP '"cluster":"\K[0-9]+')
+    done
+    read -r _ loser _ winner < <(printf '%s\n' "${id_of[a]} a" "${id_of[b]} b" | sort -n | xargs)
+
+    # The two sides meet. Both have used the epoch, so even the winner needs a new one.
+    "$etcdctl" --endpoints="${link_url_of[a]}" put /holdfast/left-out "${id_of[a]} ${link_url_of[b]}"
+    "$etcdctl" --endpoints="${link_url_of[b]}" put /holdfast/left-out "${id_of[b]} ${link_url_of[a]}"
+    within 60 exits 69 'replaces this one' at "$loser" lockrun --key=t/n/k -- true
+    within 60 exits 69 'may have used its epoch' at "$winner" lockrun --key=t/n/k -- true
+    at "$winner" lockctl epoch advance --now --yes --reason=met
+    at "$winner" lockrun -w 30 --key=t/n/after -- true
+    exits 69 'replaces this one' at "$loser" lockrun --key=t/n/after -- true
+}
+
 @test "a host that has used the restored store takes no lock from the old one" {
     local old saved session
     echo 'quorum_loss: open' >classes/open.yaml
