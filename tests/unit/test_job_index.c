@@ -174,6 +174,26 @@ static void a_current_index_saves_the_read_of_a_release(void **state)
     assert_int_equal(exchange_record(NULL).counted.run.started_ms, 500);
 }
 
+static void a_release_gives_the_index_its_record(void **state)
+{
+    const struct hf_job_entry *entry;
+    struct hf_job indexed, stored;
+
+    (void)state;
+    begin(NULL, NULL);
+    ask_for_run(HF_ANSWER_GRANTED);
+    report(0, false);
+    stored = exchange_record(NULL);
+    entry = hf_job_index_find(&load.core->jobs, KEY);
+    assert_non_null(entry);
+    assert_int_equal(hf_job_entry_decode(entry, &indexed), HF_ERR_OK);
+    assert_int_equal(indexed.last.created, stored.last.created);
+    assert_int_equal(entry->facts.active_ms, stored.ended_ms);
+    assert_true(entry->facts.has_outcome);
+    assert_false(entry->facts.is_damaged);
+    assert_non_null(strstr(entry->hosts, "cert:web1"));
+}
+
 static void an_old_index_allows_no_second_run(void **state)
 {
     (void)state;
@@ -239,6 +259,7 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(a_current_index_saves_the_read_of_a_release,
                                   end),
+        cmocka_unit_test_teardown(a_release_gives_the_index_its_record, end),
         cmocka_unit_test_teardown(an_old_index_allows_no_second_run, end),
         cmocka_unit_test_teardown(an_old_index_skips_no_run, end),
         cmocka_unit_test_teardown(a_repeated_release_reopens_no_period, end),

@@ -311,20 +311,20 @@ bool hf_job_index_recall(struct hf_op *op, const char *key)
     return true;
 }
 
-void hf_job_index_put_written(struct hf_op *op)
+void hf_job_index_put_written(struct hf_op *op, const char *key,
+                              struct hf_job *job)
 {
+    struct hf_core *core = op->core;
+    const struct hf_job_entry *entry = hf_job_index_find(&core->jobs, key);
     uint64_t revision = op->txn.send.store.revision;
-    const struct hf_change put = {
-        .revision = revision,
-        .record = {.key = hf_bytes_of(op->paths.job),
-                   .value = {op->job.value.text, op->job.value.size},
-                   .changed = revision},
-    };
 
-    /* If the watch is further, it may have deleted the record again. If memory
-     * runs out, the watch still brings the change. */
-    if (is_following(op->core) && revision > op->core->jobs.revision)
-        (void)change_job(op->core, &put);
+    /* If the watch is further, it may have deleted the record again. */
+    if (!is_following(core) || revision <= core->jobs.revision ||
+        (entry && entry->changed >= revision))
+        return;
+    snprintf(job->last.key, sizeof(job->last.key), "%s", key);
+    /* If memory runs out, the watch still brings the change. */
+    (void)put_entry(core, job, hf_bytes_of(op->job.value.text), revision);
 }
 
 /* ---- shared runs --------------------------------------------------------- */

@@ -99,8 +99,11 @@ bool hf_job_index_recall(struct hf_op *op, const char *key);
  * Give the index the record that `op` has just committed at op->paths.job, so
  * that the next run need not wait for the watch. The record must have no
  * unfinished run, which would seem to be lost until the watch brings its hold.
+ * `job` is what op->job.value encodes, which saves parsing that. It gets `key`,
+ * and loses its output.
  */
-void hf_job_index_put_written(struct hf_op *op);
+void hf_job_index_put_written(struct hf_op *op, const char *key,
+                              struct hf_job *job);
 
 /* Return the entry of `key`, or NULL. */
 struct hf_job_entry *hf_job_index_find(const struct hf_job_index *index,

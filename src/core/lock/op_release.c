@@ -106,20 +106,20 @@ static bool put_job(struct hf_op *op, const struct hf_holder *next)
     const struct hf_release *release = &op->u.release;
     bool grants = next && hf_job_grant_puts_record(next, op->job.revision != 0);
     bool ends = release->ends_run && !release->skips_job;
-    struct hf_job job;
+    struct hf_job *job = &op->u.release.job;
 
     hf_value_clear(&op->job.value);
     op->u.release.leaves_job_idle = false;
     if (!grants && !ends)
         return true;
-    hf_job_get(op, &job);
+    hf_job_get(op, job);
     if (!grants && hf_job_has_no_room(op))
-        return !hf_job_put(op, HF_PATH_UNRECORDED, &job);
+        return !hf_job_put(op, HF_PATH_UNRECORDED, job);
     if (ends)
-        hf_job_end(&job, &release->run, op->core->wall.ns / 1000000);
+        hf_job_end(job, &release->run, op->core->wall.ns / 1000000);
     if (grants)
-        hf_job_grant(&job, next);
-    op->u.release.leaves_job_idle = !job.unfinished.run.started_ms;
+        hf_job_grant(job, next);
+    op->u.release.leaves_job_idle = !job->unfinished.run.started_ms;
     if (grants || op->job.is_cached ||
         (release->hold.mode == HF_EXCLUSIVE &&
          release->retries < RETRIES_MAX / 2))
@@ -127,7 +127,7 @@ static bool put_job(struct hf_op *op, const struct hf_holder *next)
     op->txn.send.store.is_durable =
         (ends && hf_job_needs_sync(&release->run.who.run)) ||
         (grants && hf_job_needs_sync(&next->run));
-    return !hf_job_put(op, op->paths.job, &job) || !grants;
+    return !hf_job_put(op, op->paths.job, job) || !grants;
 }
 
 /*
@@ -556,7 +556,7 @@ static void handle_deleted(struct hf_op *op)
     /* A late answer from an earlier epoch has a revision of that epoch. */
     if (release->leaves_job_idle && op->job.value.text &&
         hf_token_epoch(release->hold.token) == op->core->seal.epoch)
-        hf_job_index_put_written(op);
+        hf_job_index_put_written(op, release->hold.key, &release->job);
     start_sweep(op);
     released(op);
 }
