@@ -298,7 +298,7 @@ static bool is_possible(const struct hf_request *request, int status)
     if (request->answer == HF_ANSWER_FAILED)
         return true;
     if (request->kind == HF_REQUEST_DESCRIBE)
-        return status == 200;
+        return status == 200 && request->out.rules.ttl_default_ms > 0;
     if (request->answer == HF_ANSWER_GRANTED)
         return status == 202 ||
                (request->out.acquire.token && request->session.id[0]);
@@ -309,6 +309,11 @@ static bool is_possible(const struct hf_request *request, int status)
     if (request->kind == HF_REQUEST_RENEW && request->answer == HF_ANSWER_DONE)
         return request->out.renew.ttl_ms > 0 &&
                request->out.renew.ttl_ms <= HF_TTL_MOST_MS;
+    if (request->kind == HF_REQUEST_RENEW)
+        return request->answer == HF_ANSWER_LOST;
+    if (request->kind == HF_REQUEST_RELEASE &&
+        request->answer == HF_ANSWER_DONE)
+        return status == 204;
     if (request->answer == HF_ANSWER_NOT_HELD)
         return request->kind != HF_REQUEST_ACQUIRE;
     return true;

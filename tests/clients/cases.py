@@ -266,6 +266,22 @@ def failover_delays_a_start_by_at_most_5_s(scene):
         assert any(time_start(f"{scene.key}-{name}-{number}") <= 5 for number in range(5)), name
 
 
+@case("L1")
+def failover_leaves_an_address_that_answers_everything_with_200(scene):
+    def mislead_at(index):
+        scene.proxy.rule = lambda each: (200, {}) if each.index == index else each.forward()
+
+    mislead_at(0)
+    client = scene.client(ttl=15)
+    client.hold(scene.key, wait=10)
+    mislead_at(1)
+    until("it renews elsewhere", lambda: any(e.index == 0 for e in scene.proxy.seen("renew")))
+    client.hold(scene.other_key)
+    mislead_at(0)
+    assert client.release(scene.key) == "ok"
+    assert scene.take(scene.key)
+
+
 @case("L2")
 def failover_takes_a_release_past_two_silent_arbiters(scene):
     scene.use_arbiters(3 * ARBITERS[:1])

@@ -14,7 +14,7 @@
 #include "client/session/session.h"
 #include "tests/lib/cmocka_all.h"
 
-enum { START = 1000000, CALLS_MAX = 32, NEVER = 2000000000 };
+enum { START = 1000000, ADDRESSES_MAX = 6, CALLS_MAX = 32, NEVER = 2000000000 };
 
 enum fault {
     WORKS,
@@ -43,16 +43,16 @@ static struct world {
     int64_t ttl;
     int64_t delay; /* How long each answer takes. */
     /* An additional delay for the answers from each address. */
-    int64_t extra_delays[3];
+    int64_t extra_delays[ADDRESSES_MAX];
     /*
      * A blackout: calls that are in flight during this time are never answered.
      */
     int64_t dark_from, dark_until;
     int64_t free_at; /* Another client holds the key until this time. */
-    enum fault faults[3];
+    enum fault faults[ADDRESSES_MAX];
     int proxy_status; /* The HTTP status that the fault BAD_GATEWAY returns. */
     /* The number of requests to each address, not counting health checks. */
-    unsigned requests[3];
+    unsigned requests[ADDRESSES_MAX];
     /* When the client sent the last renewal that was answered. */
     int64_t renewed_at;
     struct flight {
@@ -221,7 +221,7 @@ static void begin(size_t addresses, int64_t ttl)
     world = (struct world){
         .http = {.ops = &ops,
                  .wake_at = HF_TIME_NEVER,
-                 .addresses = {"A", "B", "C"},
+                 .addresses = {"A", "B", "C", "D", "E", "F"},
                  .endpoints.count = addresses},
         .now = START,
         .ttl = ttl,
@@ -418,6 +418,21 @@ static void no_error_of_a_proxy_hides_the_next_address(void **state)
     }
 }
 
+static void an_answer_that_does_not_fit_leads_to_the_next_address(void **state)
+{
+    static const int statuses[] = {200, 201, 204, 409, 412, 0};
+
+    (void)state;
+    for (const int *status = statuses; *status; status++) {
+        begin(3, 60000);
+        world.proxy_status = *status;
+        world.faults[0] = BAD_GATEWAY;
+        assert_int_equal(run(100), HF_SESSION_GRANTED);
+        world.faults[1] = BAD_GATEWAY;
+        assert_int_equal(run(120000), HF_SESSION_NO_EVENT);
+    }
+}
+
 static void a_job_leaves_a_cut_off_arbiter_behind_a_balancer(void **state)
 {
     (void)state;
@@ -541,6 +556,34 @@ static void a_waiter_leaves_a_silent_arbiter(void **state)
     assert_int_equal(world.requests[1], 0);
     world.faults[0] = SILENT;
     assert_int_equal(run(14000), HF_SESSION_GRANTED);
+}
+
+static void a_wait_shorter_than_a_poll_gets_past_a_silent_arbiter(void **state)
+{
+    const struct hf_session_want want = {.key = "t/n/k", .wait_ms = 3000};
+
+    (void)state;
+    begin(2, 180000);
+    world.free_at = START + 2000;
+    while (hf_session_next(world.session, now(), wall) != HF_SESSION_READY)
+        sleep_until(NEVER);
+    world.renewed_at = world.now;
+    hf_session_acquire(world.session, &want, now(), wall);
+    assert_int_equal(run(1000), HF_SESSION_NO_EVENT);
+    world.faults[0] = SILENT;
+    assert_int_equal(run(6100), HF_SESSION_GRANTED);
+}
+
+static void a_short_wait_reaches_every_address(void **state)
+{
+    (void)state;
+    for (size_t count = 1; count <= ADDRESSES_MAX; count++) {
+        begin(count, 60000);
+        world.transport->wait_until = now();
+        for (size_t i = 0; i < count - 1; i++)
+            world.faults[i] = SILENT;
+        assert_int_equal(run(5000), HF_SESSION_GRANTED);
+    }
 }
 
 static void an_approval_is_never_sent_twice(void **state)
@@ -712,6 +755,7 @@ int main(void)
         cmocka_unit_test(a_silent_attempt_does_not_hide_an_answer),
         cmocka_unit_test(a_client_stays_with_the_address_that_answered),
         cmocka_unit_test(no_error_of_a_proxy_hides_the_next_address),
+        cmocka_unit_test(an_answer_that_does_not_fit_leads_to_the_next_address),
         cmocka_unit_test(a_job_leaves_a_cut_off_arbiter_behind_a_balancer),
         cmocka_unit_test(every_request_gets_past_a_dead_address),
         cmocka_unit_test(a_silent_arbiter_delays_a_start_by_3_to_4_seconds),
@@ -721,6 +765,8 @@ int main(void)
         cmocka_unit_test(progress_restarts_the_delay_before_a_hedge),
         cmocka_unit_test(progress_leaves_a_release_time_for_every_address),
         cmocka_unit_test(a_waiter_leaves_a_silent_arbiter),
+        cmocka_unit_test(a_wait_shorter_than_a_poll_gets_past_a_silent_arbiter),
+        cmocka_unit_test(a_short_wait_reaches_every_address),
         cmocka_unit_test(an_approval_is_never_sent_twice),
         cmocka_unit_test(a_refusal_outweighs_a_dead_address),
         cmocka_unit_test(a_proxy_that_refuses_is_no_outage),

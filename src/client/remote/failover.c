@@ -220,6 +220,10 @@ static bool handle_finished_call(struct hf_failover *failover, size_t slot,
         failover->retry.plan.retry_for = NEW_KEY_LIMIT;
         call->retry_after.ns = 0;
     }
+    /* A wrong clock must be reported, so a wait does not prolong the retries.
+     */
+    if (call->error.code == HF_ERR_CLOCK)
+        failover->retry.plan.wait.ns = 0;
     hf_retry_failed(&failover->retry, slot, call->retry_after, now);
     failover->is_unsettled = outcome == PERHAPS_DONE &&
                              failover->at_most_once && !failover->is_probing;
@@ -256,6 +260,21 @@ bool hf_failover_step(struct hf_failover *failover, struct hf_time now)
             return true;
         }
     }
+}
+
+void hf_failover_reject(struct hf_failover *failover,
+                        const struct hf_error *why, struct hf_time now)
+{
+    size_t slot = (size_t)(failover->answer - failover->calls);
+    size_t address = failover->answer->address;
+
+    if (!is_refusal(&failover->causes[address]))
+        (void)hf_error_set(&failover->causes[address], why->code, "%s: %s",
+                           failover->http->addresses[address], why->text);
+    failover->answer = NULL;
+    failover->stray_copies++;
+    failover->http->reconnects[address] = true;
+    hf_retry_failed(&failover->retry, slot, hf_span_ms(0), now);
 }
 
 /* Return why this address has not answered. The code is OK if the address has

@@ -67,6 +67,11 @@ void hf_failover_begin(struct hf_failover *failover, struct hf_time now);
  * each `run` of the HTTP client, and at hf_retry_wake_at. Returns true when the
  * request has been answered or has finally failed. */
 bool hf_failover_step(struct hf_failover *failover, struct hf_time now);
+/* Count `answer` as a failed attempt, because no arbiter can have sent it. The
+ * request goes on with the next hf_failover_step, so `at_most_once` must not be
+ * set. */
+void hf_failover_reject(struct hf_failover *failover,
+                        const struct hf_error *why, struct hf_time now);
 /*
  * Set `error` to the reason why the request has no answer (yet), and return its
  * code. The message lists the cause for each address that was tried. The code

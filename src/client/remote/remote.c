@@ -42,6 +42,7 @@ struct flight {
     struct hf_time until;      /* when an ACQUIRE stops waiting for the key */
     struct hf_time overdue_at; /* when to set request->is_slow */
     struct hf_time give_up_at; /* see hf_transport.wait_until */
+    bool was_queued;           /* an arbiter has answered with 202 */
     struct flight *next;
     struct hf_failover failover;
 };
@@ -157,14 +158,12 @@ static struct flight *flight_new(struct remote *remote,
 static void fit_into_wait(struct flight *flight, struct hf_retry_plan *plan,
                           struct hf_time now)
 {
-    struct hf_span share;
+    struct hf_span left;
 
     flight->give_up_at =
         hf_time_max(flight->give_up_at, hf_time_add(now, LAST_ANSWER));
-    plan->poll = hf_span_min(plan->poll, plan->wait);
-    share = hf_time_since(flight->give_up_at, hf_time_add(now, plan->poll));
-    share.ns /= (int64_t)flight->failover.http->endpoints.count + 1;
-    plan->hedge_after = hf_span_min(plan->hedge_after, share);
+    left = hf_time_since(flight->give_up_at, hf_time_add(now, plan->poll));
+    plan->timeout = hf_span_min(plan->timeout, left);
 }
 
 /* Choose the retry policy for the request, and start its attempts. `poll` is
@@ -181,9 +180,10 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
         .hedge_after =
             row->effect == HF_EFFECT_WRITES ? HEDGE_WRITE : HF_FAILOVER_HEDGE,
         .wait = hf_time_since(hf_time_max(flight->until, now), now),
-        .poll = poll,
     };
 
+    /* An arbiter answers at the end of the wait, even if no 202 is due yet. */
+    plan.poll = hf_span_min(poll, plan.wait);
     if (request->needed_by.ns)
         plan.timeout =
             hf_span_min(plan.timeout, hf_span_max(left, RETRY_PATIENT));
@@ -391,21 +391,34 @@ static void cancel_acquire(struct remote *remote, struct flight *flight)
 }
 
 /*
- * Call this when an ACQUIRE has finished. If an arbiter has answered it and
- * other attempts may still take effect, send a WITHDRAW, so that such a late
- * copy cannot take the key.
+ * Call this when an arbiter has answered an ACQUIRE. If other attempts may
+ * still take effect, send a WITHDRAW, so that such a late copy cannot take the
+ * key.
  */
 static void withdraw_late_copies(struct remote *remote, struct flight *flight)
 {
     const struct hf_request *request = flight->request;
-    bool has_arbiter = flight->failover.answer != NULL;
 
     hf_failover_clear(&flight->failover);
-    if (!has_arbiter || !flight->failover.stray_copies)
+    if (!flight->failover.stray_copies)
         return;
     (void)send_for_grant(
         remote, flight, remote->http->endpoints.current, HF_REQUEST_WITHDRAW,
         request->answer == HF_ANSWER_GRANTED ? request->out.acquire.token : 0);
+    flight->request->answered_at = remote->sys->steady(remote->sys);
+}
+
+/* Cancel an ACQUIRE that has ended without an answer, if it may have got the
+ * key (rule L5). */
+static void withdraw_unanswered(struct remote *remote, struct flight *flight)
+{
+    bool may_have_key;
+
+    hf_failover_clear(&flight->failover);
+    may_have_key = flight->was_queued || flight->failover.stray_copies;
+    if (!may_have_key || flight->request->sender_withdraws)
+        return;
+    cancel_acquire(remote, flight);
     flight->request->answered_at = remote->sys->steady(remote->sys);
 }
 
@@ -446,8 +459,32 @@ static void remember_answer(struct remote *remote,
         memcpy(remote->ended, request->session.id, sizeof(remote->ended));
 }
 
+/* Read the answer into the request. Returns false if it does not fit the
+ * request, and the attempts go on (rule L1). */
+static bool accept_answer(struct flight *flight, struct hf_time now)
+{
+    struct hf_request *request = flight->request;
+    struct hf_failover *failover = &flight->failover;
+    const struct hf_http_call *call = failover->answer;
+    bool may_retry = !failover->at_most_once && !failover->http->is_local;
+    struct hf_request asked;
+
+    hf_request_clear(request);
+    asked = *request;
+    hf_wire_read_answer(request, call->status, call->answer.data,
+                        call->answer.size);
+    if (!may_retry || call->status == 202 ||
+        request->answer != HF_ANSWER_FAILED ||
+        request->error.code != HF_ERR_UNAVAILABLE)
+        return true;
+    hf_failover_reject(failover, &request->error, now);
+    hf_request_clear(request);
+    *request = asked;
+    return false;
+}
+
 /* Handle the outcome of the attempts. Returns true if the request has its final
- * answer, and false if it has been restarted as the next long poll. */
+ * answer, and false if it goes on, for example with the next long poll. */
 static bool handle_result(struct remote *remote, struct flight *flight,
                           struct hf_time now)
 {
@@ -466,12 +503,12 @@ static bool handle_result(struct remote *remote, struct flight *flight,
         (void)hf_failover_error(failover, &request->error);
         return true;
     }
-    hf_request_clear(request);
-    hf_wire_read_answer(request, call->status, call->answer.data,
-                        call->answer.size);
+    if (!accept_answer(flight, now))
+        return false;
     request->sent_at = failover->sent_at;
     if (call->status != 202)
         return true;
+    flight->was_queued = true;
     recall_epochs(remote, flight);
     begin_attempts(flight,
                    hf_wire_poll_span(request->kind == HF_REQUEST_ACQUIRE
@@ -500,8 +537,6 @@ static void advance_flight(struct remote *remote, struct flight *flight,
         if (hf_time_reached(flight->give_up_at, now)) {
             request->answer = HF_ANSWER_FAILED;
             (void)hf_failover_error(&flight->failover, &request->error);
-            if (request->kind == HF_REQUEST_ACQUIRE)
-                cancel_acquire(remote, flight);
             break;
         }
         if (hf_time_reached(flight->overdue_at, now)) {
@@ -511,8 +546,10 @@ static void advance_flight(struct remote *remote, struct flight *flight,
         }
         return;
     } while (!handle_result(remote, flight, now));
-    if (request->kind == HF_REQUEST_ACQUIRE)
+    if (request->kind == HF_REQUEST_ACQUIRE && flight->failover.answer)
         withdraw_late_copies(remote, flight);
+    else if (request->kind == HF_REQUEST_ACQUIRE)
+        withdraw_unanswered(remote, flight);
     if (request->answer == HF_ANSWER_NOT_HELD) {
         hf_failover_clear(&flight->failover);
         request->unsettled = flight->failover.stray_copies > 0;
