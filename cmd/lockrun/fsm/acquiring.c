@@ -14,6 +14,9 @@
 /* After no arbiter has answered, the next attempt follows after a random time
  * between this and twice this. */
 enum { RETRY_MS = 500 };
+/* A job starts without a lock only after trying for this long, however short
+ * its time to wait is. */
+#define FAIL_OPEN_AFTER hf_span_ms(10000)
 
 bool fsm_is_acquiring(const struct fsm *fsm)
 {
@@ -315,7 +318,7 @@ void fsm_step_refused(struct fsm *fsm)
  */
 static bool could_start_unlocked(const struct fsm *fsm)
 {
-    return fsm_can_fail_open(fsm) &&
+    return fsm_can_fail_open(fsm) && !fsm->has_seen_refusal &&
            hf_fail_open_may_start(fsm->session, fsm->has_begun_waiting);
 }
 
@@ -323,6 +326,11 @@ static void handle_failure(struct fsm *fsm)
 {
     enum hf_err err = hf_session_error(fsm->session)->code;
 
+    if (hf_failure_of(err) != HF_FAILURE_OUTAGE)
+        fsm->has_seen_refusal = true;
+    if (hf_supports(fsm->transport, HF_FEATURE_FAIL_OPEN) &&
+        hf_fail_open_is_withdrawn(fsm->session))
+        fsm_emit(fsm, ACTION_FORGET_RULES);
     /* The class was changed after we had read its rules. Ask again under the
      * new rules; a search for a slot begins anew. */
     if (err == HF_ERR_OUTDATED) {
@@ -345,23 +353,21 @@ static void handle_failure(struct fsm *fsm)
      */
     if (err == HF_ERR_FROZEN || err == HF_ERR_QUOTA)
         fsm_emit(fsm, ACTION_LOOK_UP_OUTER);
-    if (hf_supports(fsm->transport, HF_FEATURE_FAIL_OPEN) &&
-        hf_fail_open_is_withdrawn(fsm->session))
-        fsm_emit(fsm, ACTION_FORGET_RULES);
     if (could_start_unlocked(fsm) && !fsm->rules.name[0])
         fsm_emit(fsm, ACTION_RECALL_RULES);
     fsm_move(fsm, PHASE_FAILED);
 }
 
 /* Whether -w covers the failure of the session. An arbiter may become reachable
- * at any moment, as when this host has just booted. Until we have the rules,
- * that includes an arbiter that answers, but cannot use its store. An operator
+ * at any moment, as when this host has just booted. That includes an arbiter
+ * that answers, but is overloaded or cannot use its store. An operator
  * may also unseal a store at any moment. */
 static bool waits_for_arbiter(const struct fsm *fsm)
 {
     enum hf_err err = hf_session_error(fsm->session)->code;
     bool may_pass =
-        fsm->rules.name[0] ? err == HF_ERR_UNAVAILABLE : hf_err_is_outage(err);
+        hf_err_is_outage(err) ||
+        (err == HF_ERR_OVERLOADED && !hf_session_is_too_slow(fsm->session));
 
     return (may_pass || err == HF_ERR_SEALED) &&
            hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) &&
@@ -370,11 +376,14 @@ static bool waits_for_arbiter(const struct fsm *fsm)
 
 void fsm_step_failed(struct fsm *fsm)
 {
-    if (could_start_unlocked(fsm) && fsm->rules.fails_open) {
+    bool fails_open = could_start_unlocked(fsm) && fsm->rules.fails_open;
+    struct hf_time open_at = hf_time_add(fsm->began_at, FAIL_OPEN_AFTER);
+
+    if (fails_open && hf_time_reached(open_at, fsm->now)) {
         fsm_emit(fsm, ACTION_CHOOSE_KEY);
         fsm_emit(fsm, ACTION_CAPTURE_SIGNALS);
         fsm_move(fsm, PHASE_FAILING_OPEN);
-    } else if (waits_for_arbiter(fsm)) {
+    } else if (fails_open || waits_for_arbiter(fsm)) {
         int64_t pause_ms = RETRY_MS + (int64_t)(fsm->random % RETRY_MS);
 
         fsm->resume_at = hf_time_add(fsm->now, hf_span_ms(pause_ms));

@@ -91,6 +91,9 @@ struct fsm {
     bool has_seen_dying;
     /* We have had to wait for the key, and have reported that. */
     bool has_begun_waiting;
+    /* An arbiter has refused a request of this run. That stays in effect during
+     * a later outage, so the job does not start without a lock. */
+    bool has_seen_refusal;
 
     enum protection protection;
     struct hf_time granted_at;

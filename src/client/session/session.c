@@ -42,7 +42,7 @@ static const unsigned int transitions[] = {
     [OVER] = 0,
 };
 
-enum { EVENTS_MAX = 8 };
+enum { EVENTS_MAX = 8, LATE_LOSSES_MAX = 5 };
 
 struct hf_session {
     struct hf_transport *transport;
@@ -54,7 +54,8 @@ struct hf_session {
 
     struct hf_session_want want;
     struct hf_time wait_until;
-    unsigned openings; /* how many sessions have been opened so far */
+    unsigned openings;    /* how many sessions have been opened so far */
+    unsigned late_losses; /* how many of them ended after `wait_until` */
 
     struct hf_session_ref ref;
     struct hf_own_hold hold;
@@ -288,6 +289,16 @@ static void rejoin_queue(struct hf_session *session, struct hf_time now,
     if (session->in_library) {
         (void)hf_error_set(&session->error, HF_ERR_LOST,
                            "the lease ended before %s could be used",
+                           session->want.key);
+        close_session(session, HF_SESSION_FAILED, now, wall);
+        return;
+    }
+    /* The code is not UNAVAILABLE, because an arbiter is answering. */
+    if (!session->local && hf_time_reached(session->wait_until, now) &&
+        ++session->late_losses == LATE_LOSSES_MAX) {
+        (void)hf_error_set(&session->error, HF_ERR_OVERLOADED,
+                           "sessions keep ending before %s is granted; use a "
+                           "longer TTL",
                            session->want.key);
         close_session(session, HF_SESSION_FAILED, now, wall);
         return;
