@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fair queuing and overload detection; see admission.h and
- * docs/internals/load.md.
+ * Fair queuing and overload detection; see admission.h.
  *
  * A "ticket" tracks one request. While the request is being served, it occupies
  * a number of "seats" that reflects its cost. A request has one of three

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Admission control: decides which request is served next, and which requests
- * are refused. The model is API Priority and Fairness in Kubernetes;
- * docs/internals/load.md gives the reasons.
+ * are refused. The model is API Priority and Fairness in Kubernetes.
  *
  * Each kind of request has a priority (api/request.def): urgent, such as a
  * renewal or a release; grant, such as an ACQUIRE; or query, such as a LIST.

@@ -36,7 +36,7 @@ struct hf_server_options {
     /*
      * The limit of open connections. At this limit the server makes room for a
      * new client by closing another connection, such as an idle connection or
-     * the oldest long poll; docs/internals/net.md gives the order. If no
+     * the oldest long poll; make_room in listen.c gives the order. If no
      * connection may be closed, the new client waits in the kernel's backlog.
      */
     unsigned int connections_max;

@@ -15,7 +15,7 @@
 #include "blob/s3.h"
 
 /* The limit of AWS for one PUT: 5 GiB. Multipart uploads are not used;
- * docs/internals/s3-fence.md explains why. */
+ * docs/decisions.md explains why. */
 #define HF_S3_BODY_MAX (UINT64_C(5) << 30)
 
 /*

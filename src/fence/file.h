@@ -12,8 +12,6 @@
  * contents, and the mark is at least the token that wrote them. The next write
  * removes the temporary files of an interrupted writer. The next append or
  * claim (see hf_fence_file_read) undoes a partial append.
- *
- * docs/internals/file-fence.md has the format and the reasons.
  */
 #ifndef HF_FENCE_FILE_H
 #define HF_FENCE_FILE_H

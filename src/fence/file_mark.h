@@ -6,7 +6,7 @@
  * and a JSON object, and the slot with the higher `turn` is the current mark.
  * So if a power failure interrupts a write, the previous mark is still intact.
  *
- * Internal to the file fence; docs/internals/file-fence.md has the format.
+ * Internal to the file fence.
  */
 #ifndef HF_FENCE_FILE_MARK_H
 #define HF_FENCE_FILE_MARK_H

@@ -10,7 +10,7 @@
  * an older holder can still write if it checked the claim object just before
  * the new holder made its claim. The recorded version lets the new holder
  * notice such a write: the new holder's put is then refused, and no update is
- * lost. See docs/internals/s3-fence.md.
+ * lost.
  */
 #ifndef HF_FENCE_S3_CLAIM_H
 #define HF_FENCE_S3_CLAIM_H

@@ -4,8 +4,7 @@
  * object's mark, checks the token, and writes on the condition that the ETag
  * has not changed since. The store checks that condition. So if a newer holder
  * changes the ETag after this writer has read the mark, the store refuses the
- * write. Used by lockfence-helper. docs/internals/s3-fence.md explains why this
- * is safe.
+ * write. Used by lockfence-helper. docs/fencing.md has the limits.
  */
 #ifndef HF_FENCE_S3_PUT_H
 #define HF_FENCE_S3_PUT_H

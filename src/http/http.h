@@ -4,7 +4,6 @@
  * (arbiter/net/server.h) parses requests with this module, and our Unix socket
  * client parses responses. The parser is strict: it refuses anything that two
  * programs could interpret differently, and the connection must then be closed.
- * docs/internals/net.md lists what is refused.
  */
 #ifndef HF_HTTP_HTTP_H
 #define HF_HTTP_HTTP_H

@@ -16,7 +16,7 @@ teardown() {
 }
 
 # state WORD TOKEN SECONDS [BOOT]: write a state file as documented in
-# docs/internals/state-file.md, using only the shell.
+# docs/state-file.md, using only the shell.
 state() {
     local uptime boot text hash i byte
     uptime=$(steady_ns)
@@ -137,11 +137,11 @@ S
     [ "$(awk '{ calls++ } / mprotect\(/ { calls = 0 } END { print calls }' trace)" -lt 30 ]
 }
 
-# snippet LANGUAGE: print the example code in docs/internals/state-file.md, unchanged.
+# snippet LANGUAGE: print the example code in docs/state-file.md, unchanged.
 snippet() { awk -v language="$1" '
     $0 == "```" language { inside = 1; next }
     $0 == "```" { inside = 0 }
-    inside' "$HF_SRC/docs/internals/state-file.md"; }
+    inside' "$HF_SRC/docs/state-file.md"; }
 
 # agree STATUS [OWN-STATUS]: both examples must give STATUS. lockfence must give OWN-STATUS,
 # which is STATUS by default.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers for testing the recipes of docs/fencing.md and lockfence(1). Load this file after
+# Helpers for testing the recipes of docs/fencing.md. Load this file after
 # lib.bash.
 #
 # Each file in recipes/ defines these functions for one recipe. They use files in the

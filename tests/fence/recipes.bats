@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Runs the recipes in docs/fencing.md and lockfence(1) as they are printed, each with the
+# Runs the recipes in docs/fencing.md as they are printed, each with the
 # tokens and rules that every fence is tested with. The slow tests are in slow/.
 
 load lib
@@ -70,14 +70,14 @@ teardown() { recipe_teardown; }
     expect 80 holder 10 a recipe_claim
 }
 
-@test "the manual's row in SQLite follows the rules, and its claim keeps out the older holder" {
-    use_recipe sqlite_manual
+@test "the portable row in SQLite follows the rules, and its claim keeps out the older holder" {
+    use_recipe sqlite_row
     keeps_out_the_older_holder
     follows_the_rules
 }
 
-@test "the manual's row in MariaDB follows the rules, and accepts an unchanged write by the same holder" {
-    use_recipe mariadb_manual
+@test "the portable row in MariaDB follows the rules, and accepts an unchanged write by the same holder" {
+    use_recipe mariadb_row
     keeps_out_the_older_holder
     follows_the_rules
     recipe_reset

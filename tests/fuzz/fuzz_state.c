@@ -64,7 +64,7 @@ static void write_one(struct fuzz_input *input)
 }
 
 /*
- * Compute the checksum that docs/internals/state-file.md specifies: the 64-bit
+ * Compute the checksum that docs/state-file.md specifies: the 64-bit
  * FNV-1a hash of all lines before the checksum.
  */
 static uint64_t check_of(const uint8_t *bytes, size_t size)

@@ -4,7 +4,7 @@
  * long its lease is valid. The state is in the first 512 bytes. It consists of
  * text lines of the form `name value`, so that a program in any language can
  * read it. The last line is a checksum. lockrun writes the file, and `lockfence
- * held` reads it. See docs/internals/state-file.md.
+ * held` reads it. See docs/state-file.md.
  */
 #ifndef HF_CLIENT_STATE_FILE_H
 #define HF_CLIENT_STATE_FILE_H

@@ -3,7 +3,7 @@
  * Quotas limit the holds, the waiters and the request rate of a namespace (the
  * first two segments of a key). The store counts the records of the namespace,
  * and the core adds the writes that it has admitted since that count; see
- * docs/internals/limits.md. Private to the core.
+ * docs/decisions.md. Private to the core.
  *
  * Arrays of two counters are indexed by HF_QUOTA_HOLDS and HF_QUOTA_WAITERS.
  */

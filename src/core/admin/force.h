@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The records of a force-release, by which two operators end somebody else's
- * hold. All four records contain a struct hf_force. Private to the core; see
- * docs/internals/force.md.
+ * hold. All four records contain a struct hf_force. Private to the core.
+ *
+ * The hold's own record cannot be marked as revoked: its token is its
+ * last-change revision, so writing the record would change the token.
  *
  *   request/KEY//ID      awaits approval               (a lease of 10 minutes)
  *   event/force/KEY//ID  the request was approved      (kept for ever)

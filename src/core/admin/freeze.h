@@ -4,7 +4,7 @@
  * record in the store lists all freezes. The core reads it together with the
  * epoch record. Every grant is conditional on the epoch record being unchanged.
  * So each change of the list also rewrites the epoch record, which makes grants
- * notice the change; see docs/internals/limits.md. Private to the core.
+ * notice the change. Private to the core.
  */
 #ifndef HF_CORE_FREEZE_H
 #define HF_CORE_FREEZE_H

@@ -7,7 +7,7 @@
  *
  * In these files "we" and "our" refer to the client of the operation. To
  * "settle" is to find out for certain whether a write with an unknown outcome
- * was committed. docs/internals/core.md explains the transactions.
+ * was committed.
  *
  * The grant id identifies the request; if the client sends the request again,
  * each copy has the same grant id.

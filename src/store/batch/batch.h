@@ -4,7 +4,7 @@
  * the transactions that arrive together into one transaction, so that they
  * share a commit. The contract of store.h still holds. The only visible
  * difference is that unrelated changes may have the same revision. The arbiter
- * puts this store in front of etcd. See docs/internals/group-commit.md.
+ * puts this store in front of etcd.
  */
 #ifndef HF_STORE_BATCH_BATCH_H
 #define HF_STORE_BATCH_BATCH_H

@@ -21,10 +21,10 @@ teardown() { recipe_teardown; }
     needs_its_claim sqlite
 }
 
-@test "the manual's row in MariaDB: no increment is lost, but some are without the claim" {
-    needs_its_claim mariadb_manual
+@test "the portable row in MariaDB: no increment is lost, but some are without the claim" {
+    needs_its_claim mariadb_row
 }
 
-@test "the manual's row in SQLite: no increment is lost, but some are without the claim" {
-    needs_its_claim sqlite_manual
+@test "the portable row in SQLite: no increment is lost, but some are without the claim" {
+    needs_its_claim sqlite_row
 }

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# Implements the functions of ../recipe.bash for the section OTHER RESOURCES of
-# lockfence(1), in MariaDB.
+# Implements the functions of ../recipe.bash for the recipe "Guard a row without a
+# procedure", in MariaDB.
 . "$HF_SRC/tests/fence/recipes/mariadb_server.bash"
 
 recipe_start() {
     mariadb_start
-    recipe lockfence.1 'UPDATE job SET fence' >claim.sql
-    recipe lockfence.1 'UPDATE job SET v' >write.sql
+    snippet row-claim >claim.sql
+    snippet row-write >write.sql
     my -e "CREATE TABLE job (id int PRIMARY KEY, v text, fence bigint NOT NULL DEFAULT 0,
         fence_session varchar(128) NOT NULL DEFAULT '', fence_writes bigint NOT NULL DEFAULT 0)"
 }
