@@ -141,7 +141,7 @@ restore_onto_survivor() {
     within 60 "${etcd%/*}/etcdctl" --endpoints="${etcd_urls#*,}" get any
     arbiter() {
         exec strace -D -f --seccomp-bpf -o /dev/null -P /etc/hosts -e trace=openat \
-            -e inject=openat:delay_enter=700ms -E ASAN_OPTIONS=detect_leaks=0 arbiter "$@"
+            -e inject=openat:delay_enter=5s -E ASAN_OPTIONS=detect_leaks=0 arbiter "$@"
     }
     serve b --store="etcd:${etcd_urls#*,},http://localhost:${survivor##*:}"
     unset -f arbiter

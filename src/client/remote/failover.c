@@ -220,8 +220,7 @@ static bool handle_finished_call(struct hf_failover *failover, size_t slot,
         failover->retry.plan.retry_for = NEW_KEY_LIMIT;
         call->retry_after.ns = 0;
     }
-    /* A wrong clock must be reported, so a wait does not prolong the retries.
-     */
+    /* A wrong clock must be reported, so a wait does not add retries. */
     if (call->error.code == HF_ERR_CLOCK)
         failover->retry.plan.wait.ns = 0;
     hf_retry_failed(&failover->retry, slot, call->retry_after, now);

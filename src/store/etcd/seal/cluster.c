@@ -67,6 +67,11 @@
  */
 #define AGREE_LIMIT_AFTER_ABSENCE hf_span_ms(2000)
 #define ABSENCE hf_span_ms(20000)
+/*
+ * The same while the name of a member is being looked up for the first time.
+ * With its defaults, the resolver answers or gives up within 30 s.
+ */
+#define AGREE_LIMIT_WITH_LOOKUP hf_span_ms(35000)
 
 /*
  * The buffer for building one call. It is enough for the longest key, or for
@@ -469,11 +474,15 @@ static void compare_members(struct hf_etcd *etcd)
 {
     bool was_absent = hf_time_reached(etcd->round.absent_at, etcd->now) &&
                       !etcd->checks.failed[0];
+    struct hf_span limit = AGREE_LIMIT;
 
     etcd->round.step = HF_STEP_AGREE;
-    etcd->round.at = hf_time_add(
-        etcd->now, was_absent ? AGREE_LIMIT_AFTER_ABSENCE : AGREE_LIMIT);
     hf_etcd_comparison_start(etcd);
+    if (was_absent)
+        limit = hf_etcd_comparison_awaits_lookup(etcd)
+                    ? AGREE_LIMIT_WITH_LOOKUP
+                    : AGREE_LIMIT_AFTER_ABSENCE;
+    etcd->round.at = hf_time_add(etcd->now, limit);
 }
 
 /*

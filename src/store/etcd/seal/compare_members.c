@@ -398,6 +398,11 @@ bool hf_etcd_comparison_is_running(const struct hf_etcd *etcd)
            (etcd->comparison->open || etcd->comparison->lookups);
 }
 
+bool hf_etcd_comparison_awaits_lookup(const struct hf_etcd *etcd)
+{
+    return etcd->comparison && etcd->comparison->lookups;
+}
+
 struct hf_time hf_etcd_comparison_tick(struct hf_etcd *etcd)
 {
     struct hf_time at = HF_TIME_NEVER;

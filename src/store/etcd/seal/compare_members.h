@@ -22,6 +22,8 @@ void hf_etcd_comparison_start(struct hf_etcd *etcd);
 struct hf_time hf_etcd_comparison_tick(struct hf_etcd *etcd);
 /* Returns whether the comparison still waits for any member. */
 bool hf_etcd_comparison_is_running(const struct hf_etcd *etcd);
+/* Returns whether it waits for the first lookup of a member's name. */
+bool hf_etcd_comparison_awaits_lookup(const struct hf_etcd *etcd);
 /* Abort the comparison, if one is running, and close its connections. */
 void hf_etcd_comparison_stop(struct hf_etcd *etcd);
 
