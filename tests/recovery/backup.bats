@@ -202,6 +202,8 @@ has_policy() {
 @test "the cluster grows back under a running job, and the new servers send backups" {
     start_long_job
     guide 'Serve from the survivor' 2
+    # The arbiters learn of a new member within seconds, and until then report 2 of 2.
+    within 60 on web1 'all-checks lockctl doctor --json | grep "3 of 3"'
     becomes_healthy
     grep '3 of 3' "$D/doctor"
     job_lives
