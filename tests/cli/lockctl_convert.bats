@@ -117,7 +117,9 @@ END
 0 6 * * * /etc/init.d/tracker check
 END
     echo "$output"
-    [ "$(grep -oP '\d(?= has the lock file)|lock file of line \K\d' <<<"$output" | xargs)" = '2 1 5 4' ]
+    [ "$(grep -oP '\d(?= has the lock file)|lock file of line \K\d' <<<"$output" | xargs)" = \
+        '1 2 2 1 4 5 5 4' ]
+    [[ $output != *'line '[1245]': if its test or lock'* ]]
     [[ $output == *'line 6 controls a service'* && $output == *'job: update-index'*'job: compact'* ]]
 }
 

@@ -326,14 +326,15 @@ static struct phrase lock_file_of(const char *command)
     return (struct phrase){""};
 }
 
-/* Returns an earlier line of another job with the same lock file, or NULL. */
+/* Returns the first line of another job with the same lock file, or NULL. */
 static const struct crontab_line *
 find_same_lock_file(const struct crontab_line *line)
 {
     struct phrase file = lock_file_of(line->command);
 
     for (const struct crontab_line *other = line->crontab->lines;
-         file.text[0] && other < line; other++) {
+         file.text[0] && other < line->crontab->lines + line->crontab->count;
+         other++) {
         if (other->command && strcmp(other->command, line->command) != 0 &&
             strcmp(lock_file_of(other->command).text, file.text) == 0)
             return other;
@@ -349,7 +350,8 @@ static void warn_about(const struct crontab_line *line)
     if (rival)
         lockctl_note("line %u has the lock file of line %u, which does not "
                      "keep them apart on two hosts; in the result, replace "
-                     "that lock in both by lockrun -w 1h --key=NAME --",
+                     "that lock by lockrun --key=NAME --, with one NAME for "
+                     "both, and with -w TIME if it should wait",
                      line->number, rival->number);
     if (controls_service(line->command))
         lockctl_note(
