@@ -191,7 +191,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     holds one t/n/busy
     run lockrun --key t/n/busy -- true
     run lockctl history t/n/busy
-    [[ ${lines[-1]} == 't/n/busy: 1 refused, the last at 20'* ]]
+    [[ ${lines[-1]} == 't/n/busy: 1 skipped or refused, the last at 20'* ]]
     [[ $(lockctl history t/n/busy --json) == *'"refusals":[{"key":"t/n/busy","refused":1,'* ]]
     [[ $(lockctl history t/n/bus 2>&1) != *refused* ]]
 }

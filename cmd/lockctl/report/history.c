@@ -76,8 +76,8 @@ static void print_refused(struct lockctl *ctl, const struct history *refused)
         const struct hf_hold_info *info = &refused->runs.list[i].info;
 
         (void)hf_buf_printf(
-            &ctl->out, "%s: %" PRIu32 " refused, the last at %s\n", info->key,
-            info->refused, time_print(info->who.since_wall_ms).text);
+            &ctl->out, "%s: %" PRIu32 " skipped or refused, the last at %s\n",
+            info->key, info->refused, time_print(info->who.since_wall_ms).text);
     }
 }
 
