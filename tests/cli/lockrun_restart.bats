@@ -13,7 +13,9 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
     within 30 has_lines err 3
     [[ $(sed -n 3p err) == 'lockrun: this run ended with 3; asking for the lock again in '[23]*s ]]
     sort -nu tokens | cmp - tokens
-    is_bare() { [ -z "$(children_of "$started")" ] && [ "$(ls -l "/proc/$started/fd" | grep -c 'anon_inode\|cgroup\|/store\|lease')" = 1 ]; }
+    # What stays is the signalfd, and with an arbiter the timerfd that reports steps of the clock.
+    kept=$((1 ${HF_THROUGH_ARBITER:++ 1}))
+    is_bare() { [ -z "$(children_of "$started")" ] && [ "$(ls -l "/proc/$started/fd" | grep -c 'anon_inode\|cgroup\|/store\|lease')" = $kept ]; }
     within 20 is_bare
     "${L[@]}" -w 30 -- true
     kill "$started"
