@@ -183,6 +183,18 @@ static void check_meeting(const struct shard *shard, struct hf_health *health)
                       "out ran as a second cluster");
 }
 
+/* A cluster that was set up with one member is not reported. */
+static void check_redundancy(const struct shard *shard,
+                             struct hf_health *health)
+{
+    if (shard_traits(shard)->status->has_left_out &&
+        shard_traits(shard)->checks->members < 3)
+        hf_health_add(
+            health, "redundancy", shard->config.name, HF_CHECK_WARNING,
+            "add servers; see \"Serve from the survivor\" in operations.md",
+            "since a restore, one more failure stops all jobs");
+}
+
 static void check_etcd_certificates(const struct shard *shard,
                                     struct hf_health *health)
 {
@@ -374,6 +386,7 @@ enum hf_err checks_run(const struct arbiter_node *node,
             check_move(shard, node->context.now, health);
             check_members(shard, health);
             check_meeting(shard, health);
+            check_redundancy(shard, health);
             check_space(shard, health);
             check_etcd_certificates(shard, health);
         }

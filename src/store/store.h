@@ -634,6 +634,8 @@ struct hf_store_status {
     /* When an arbiter met a cluster that a restore had replaced, in ms since
      * 1970, or 0. A new epoch or a new number of members resets it. */
     int64_t met_at_ms;
+    /* The last restore has left out some of the former members. */
+    bool has_left_out;
 };
 
 /*

@@ -200,6 +200,7 @@ has_policy() {
 }
 
 @test "the cluster grows back under a running job, and the new servers send backups" {
+    within 60 exits 1 'one more failure stops all jobs' s1 'lockctl doctor'
     start_long_job
     guide 'Serve from the survivor' 2
     # The arbiters learn of a new member within seconds, and until then report 2 of 2.

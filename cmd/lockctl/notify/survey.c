@@ -14,7 +14,8 @@
 
 /* The checks whose results do not depend on the arbiter that makes them. */
 #define CLUSTER_CHECKS                                                         \
-    "majority seal members arbiters space records ca etcd-ca etcd-server"
+    "majority seal members redundancy arbiters space records ca "              \
+    "etcd-ca etcd-server"
 #define HEALTH_LIMIT hf_span_ms(5000)
 
 enum {

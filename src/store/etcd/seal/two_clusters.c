@@ -24,6 +24,7 @@ void hf_etcd_follow_left_out(struct hf_etcd *etcd, const Hf__KeyValue *kv)
      * find the real cluster at members that were added again, and seal it. */
     if (hf_begins_with(value, own_id))
         urls = value + strlen(own_id);
+    etcd->status.has_left_out = urls[0] != '\0';
     if (strcmp(urls, etcd->left_out) != 0 &&
         dialer->ops->set_left_out(dialer, urls))
         snprintf(etcd->left_out, sizeof(etcd->left_out), "%s", urls);
