@@ -111,6 +111,11 @@ is_silent() {
     is_silent
 }
 
+@test "an empty list is explained, but only on a terminal" {
+    [[ $(script -qec 'lockctl jobs' /dev/null) == *'lockctl cron sync'* ]]
+    [[ $(lockctl jobs 2>&1) != *"cron sync"* ]]
+}
+
 @test "--check is not silent if it knows no job" {
     reports 'no job is known'
 }

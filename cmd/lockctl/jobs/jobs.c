@@ -538,6 +538,9 @@ static int print_jobs(struct lockctl *ctl, struct listing *listing)
     if (!is_known && (is_check || listing->history.is_whole ||
                       job_is_name(listing->operand)))
         return fail_no_job(ctl, listing);
+    if (!is_known && !ctl->options.is_json && isatty(STDOUT_FILENO))
+        lockctl_note("no job is known; a job appears with its first run, or "
+                     "after lockctl cron sync on its host");
     return (note_doubts(listing) || problems) && is_check;
 }
 
