@@ -3,6 +3,7 @@
 # Tests lockctl notify with one arbiter and a local webhook. The notifier's clock runs five times
 # as fast as the real one. tests/unit/test_lockctl_notify.c tests what is posted when.
 load arbiter
+load force
 load ../lib/recipe
 load ../monitoring/checks
 
@@ -58,6 +59,31 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
     told '^WAS A PROBLEM job t/n/failed: .*exit 1'
     told '^WAS A PROBLEM job t/n/lost: .*died.* on web7'
     lacks posted t/n/fine
+}
+
+@test "a forced run is told with the people and their reason, and a later loss is not" {
+    webhook=$(cat arbiter.yaml)
+    force_setup
+    echo "$webhook" >>arbiter.yaml
+    lockctl policy apply
+    touch may-stop
+    for class in advisory fenced; do
+        for key in t/n/$class t/n/$class-again; do
+            rm -f termed
+            stuck $class --ttl=10s
+            alice_asks
+            approves games
+            within 30 gone "$job"
+        done
+        answers 201 POST /v1/locks/$key \
+            "{\"started_ms\":$(date +%s%3N),\"host\":\"$HOSTNAME\",\"pid\":$job}"
+        answers 204 DELETE "/v1/sessions/$(jq -r .session body)"
+    done
+    notifier_start
+    for class in advisory fenced; do
+        told "^PROBLEM job t/n/$class: alice and bob have forced .* on $HOSTNAME .*hangs on NFS"
+        told "^PROBLEM job t/n/$class-again: .*died"
+    done
 }
 
 @test "a reserved key appears as in the metrics" {

@@ -15,7 +15,7 @@
 /* The checks whose results do not depend on the arbiter that makes them. */
 #define CLUSTER_CHECKS                                                         \
     "majority seal members redundancy arbiters space records ca "              \
-    "etcd-ca etcd-server"
+    "etcd-ca etcd-server move"
 #define HEALTH_LIMIT hf_span_ms(5000)
 
 enum {
@@ -55,12 +55,61 @@ static bool add_output(struct survey *survey, const struct hf_job_info *job,
     return true;
 }
 
-static struct phrase describe_job(const struct hf_job_info *job,
-                                  bool has_recovered)
+static bool has_lost_its_lock(const struct hf_job_info *job)
 {
+    int ending = job->last.result.ending;
+
+    return job->failures &&
+           (ending == HF_ENDING_LOST || ending == HF_ENDING_UNKNOWN);
+}
+
+/* Reads the force-releases if one of them may explain a failure. An error
+ * leaves the list empty, because the failures must be told anyway. */
+static void read_forces(struct survey *survey, const struct history_jobs *jobs,
+                        struct hf_request *forces)
+{
+    struct hf_error ignored;
+    bool is_needed = false;
+
+    *forces = (struct hf_request){.kind = HF_REQUEST_FORCE_LIST,
+                                  .in.force.all = true};
+    for (size_t i = 0; i < jobs->count; i++)
+        is_needed |= has_lost_its_lock(&jobs->list[i].info);
+    if (is_needed && lockctl_call(survey->ctl, forces, &ignored))
+        hf_request_clear(forces);
+}
+
+/* Returns the force-release that has ended the run, or NULL. The record of a
+ * lost run has no token, so this goes by the holder's process. */
+static const struct hf_force *find_force(const struct hf_request *forces,
+                                         const struct hf_hold_info *run)
+{
+    for (size_t i = 0; i < forces->out.forces.count; i++) {
+        const struct hf_force *force = &forces->out.forces.items[i];
+        const struct hf_holder *who = &force->hold.who;
+
+        if (force->approved_wall_ms > run->who.since_wall_ms &&
+            strcmp(force->hold.key, run->key) == 0 &&
+            strcmp(who->host, run->who.host) == 0 && who->pid == run->who.pid)
+            return force;
+    }
+    return NULL;
+}
+
+static struct phrase describe_job(const struct hf_job_info *job,
+                                  bool has_recovered,
+                                  const struct hf_request *forces)
+{
+    const struct hf_force *force =
+        has_lost_its_lock(job) ? find_force(forces, &job->last) : NULL;
+
     if (has_recovered)
         return phrase_of("a run failed (%s) on %s, and a later one succeeded",
                          job->recovery.cause.text, job->recovery.host);
+    if (force)
+        return phrase_of("%s and %s have forced its run on %s to end: %s",
+                         force->words.asked_by, force->words.approved_by,
+                         hf_holder_where(&job->last.who), force->words.reason);
     if (job->failures)
         return phrase_of("%s on %s", job->why, hf_holder_where(&job->last.who));
     return phrase_of("%s", job->why);
@@ -68,12 +117,13 @@ static struct phrase describe_job(const struct hf_job_info *job,
 
 /* Counts down *outputs_left if it reads the job's output. */
 static void see_job(struct survey *survey, enum notify_source source,
-                    const struct hf_job_info *job, size_t *outputs_left)
+                    const struct hf_job_info *job,
+                    const struct hf_request *forces, size_t *outputs_left)
 {
     bool has_recovered =
         source == SOURCE_JOBS && !hf_job_is_problem(job->state);
     struct phrase subject = phrase_of("job %s", job->last.key);
-    struct phrase text = describe_job(job, has_recovered);
+    struct phrase text = describe_job(job, has_recovered, forces);
     struct phrase command = phrase_of(
         "lockctl %s %s", job->failures || has_recovered ? "history" : "jobs",
         job->last.key);
@@ -111,6 +161,7 @@ static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
         .states = "paused", .skips_other_users = true, .is_partial = true};
     struct hf_jobs_out summary = {.items = NULL};
     struct history history = {.key = ""};
+    struct hf_request forces;
     size_t outputs_left = OUTPUTS_MAX;
     bool has_all_clusters;
     enum hf_err err;
@@ -123,14 +174,17 @@ static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
     }
     err = jobs_read(survey->ctl, &query, &history, &summary, error);
     has_all_clusters = !err && !survey->ctl->missing[0];
+    read_forces(survey, &history.jobs, &forces);
     survey->ctl->missing[0] = '\0';
     survey->is_moving = summary.is_moving;
     for (size_t i = 0; i < history.jobs.count; i++)
-        see_job(survey, source, &history.jobs.list[i].info, &outputs_left);
+        see_job(survey, source, &history.jobs.list[i].info, &forces,
+                &outputs_left);
     if (has_all_clusters && source == SOURCE_JOBS)
         survey->jobs_read_ms = wall_ms(survey);
     if (has_all_clusters && !summary.is_sealed && !summary.is_moving)
         tracker_complete(survey->tracker, source);
+    hf_request_clear(&forces);
     history_clear(&history);
     return err;
 }
