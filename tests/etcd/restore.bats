@@ -237,7 +237,7 @@ restore_and_wake() {
     exits 0 'epoch 1503' first_epoch main
 }
 
-@test "history says that a run was revoked, although the trail was lost with the disks" {
+@test "history says that a run was forced, although the trail was lost with the disks" {
     force_setup
     begin
     arbiter_stop
@@ -253,9 +253,9 @@ restore_and_wake() {
     forget
     serve --config="$D/arbiter.yaml"
     restore
-    exits 0 ' lease lost (revoked) ' lockctl history $key
+    exits 0 ' lease lost (forced) ' lockctl history $key
     [[ $output == *'alice and bob: hangs on NFS'* ]]
-    exits 0 '"state":"revoked"' lockctl history $key --json
+    exits 0 '"state":"forced"' lockctl history $key --json
 }
 
 @test "a snapshot removes old ones, and notices wrong members and a replaced cluster" {

@@ -288,7 +288,7 @@ static void add_current(struct history *history,
         run.queued_ms = known->queued_ms;
         run.force = known->force;
         if (run.has_ended && run.force.approved_by[0])
-            run.end = HF_EVENT_REVOKED;
+            run.end = HF_EVENT_FORCED;
         if (!known->has_ended || known->is_end_unknown)
             *known = run;
         return;
@@ -338,7 +338,7 @@ static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,
                        sizeof(run->info.who.grant)) != 0)
                 continue;
             run->force = force->words;
-            run->end = force->fenced ? HF_EVENT_FORCED : HF_EVENT_REVOKED;
+            run->end = HF_EVENT_FORCED;
         }
     }
     hf_request_clear(&list);
