@@ -81,8 +81,8 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
     done
     notifier_start
     for class in advisory fenced; do
-        told "^PROBLEM job t/n/$class: alice and bob have forced .* on $HOSTNAME .*hangs on NFS"
-        told "^PROBLEM job t/n/$class-again: .*died"
+        told "^PROBLEM job t/n/$class: .* on $HOSTNAME; alice and bob .* lock: hangs on NFS"
+        told "^PROBLEM job t/n/$class-again: .*died[^;]*$"
     done
 }
 

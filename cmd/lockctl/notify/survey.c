@@ -72,6 +72,7 @@ static void read_forces(struct survey *survey, const struct history_jobs *jobs,
     bool is_needed = false;
 
     *forces = (struct hf_request){.kind = HF_REQUEST_FORCE_LIST,
+                                  .is_partial = true,
                                   .in.force.all = true};
     for (size_t i = 0; i < jobs->count; i++)
         is_needed |= has_lost_its_lock(&jobs->list[i].info);
@@ -79,18 +80,17 @@ static void read_forces(struct survey *survey, const struct history_jobs *jobs,
         hf_request_clear(forces);
 }
 
-/* Returns the force-release that has ended the run, or NULL. The record of a
- * lost run has no token, so this goes by the holder's process. */
+/* Returns a force-release of the run's key that was approved after the run's
+ * start, or NULL. It may have ended another run, but the record of a lost run
+ * has no token by which to tell. */
 static const struct hf_force *find_force(const struct hf_request *forces,
                                          const struct hf_hold_info *run)
 {
     for (size_t i = 0; i < forces->out.forces.count; i++) {
         const struct hf_force *force = &forces->out.forces.items[i];
-        const struct hf_holder *who = &force->hold.who;
 
         if (force->approved_wall_ms > run->who.since_wall_ms &&
-            strcmp(force->hold.key, run->key) == 0 &&
-            strcmp(who->host, run->who.host) == 0 && who->pid == run->who.pid)
+            strcmp(force->hold.key, run->key) == 0)
             return force;
     }
     return NULL;
@@ -107,9 +107,10 @@ static struct phrase describe_job(const struct hf_job_info *job,
         return phrase_of("a run failed (%s) on %s, and a later one succeeded",
                          job->recovery.cause.text, job->recovery.host);
     if (force)
-        return phrase_of("%s and %s have forced its run on %s to end: %s",
+        return phrase_of("%s on %s; %s and %s have forced this lock: %s",
+                         job->why, hf_holder_where(&job->last.who),
                          force->words.asked_by, force->words.approved_by,
-                         hf_holder_where(&job->last.who), force->words.reason);
+                         force->words.reason);
     if (job->failures)
         return phrase_of("%s on %s", job->why, hf_holder_where(&job->last.who));
     return phrase_of("%s", job->why);
