@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "api/token.h"
+#include "arbiter/node/checks.h"
 #include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/operator.h"
@@ -244,6 +245,22 @@ static void advance_on_lost_server(void *argument)
     actors--;
 }
 
+/* Fail unless lockctl doctor would show a problem in this check of `server`. */
+static void expect_problem(const struct server *server, const char *check)
+{
+    struct hf_health health;
+    bool is_reported = false;
+
+    (void)checks_run(server->node, &health);
+    for (size_t i = 0; i < health.check_count; i++)
+        is_reported |= strcmp(health.checks[i].name, check) == 0 &&
+                       health.checks[i].level != HF_CHECK_OK;
+    hf_health_clear(&health);
+    if (!is_reported)
+        verdict_fail("undetected", "the check %s shows no problem on %s", check,
+                     server->machine->name);
+}
+
 /* Only the other servers know the epochs that begin now. */
 static void miss_epochs(void)
 {
@@ -254,6 +271,7 @@ static void miss_epochs(void)
             task_sleep(RETRY_AFTER);
     }
     task_sleep(2 * KEY_LASTS);
+    expect_problem(&fleet.servers[1], "members");
     may_fall_until = NEVER;
 }
 
@@ -365,6 +383,9 @@ static void restore_on_both_sides(struct etcd_data *snapshot)
     task_sleep(NOTICE_LIMIT);
     if (!epoch_at(&fleet.servers[1]).sealed)
         verdict_fail("undetected", "the earlier restore is still in service");
+    expect_problem(&fleet.servers[1], "seal");
+    if (unaware != LATER)
+        expect_problem(survivor, "redundancy");
     member_rejoin(&old->members[1], &restored_earlier);
     member_stop(&old->members[1]);
 }
