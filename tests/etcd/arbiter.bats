@@ -304,6 +304,9 @@ results() { ctl get --prefix '' --keys-only | grep -a /job/; }
     run lockrun --key=t/n/k -c 'exit 3'
     lockrun --key=t/n/other -- true
     ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
+    # A running arbiter may still have the compacted changes in the buffer of its watch.
+    arbiter_stop
+    serve
     [[ $(lockctl jobs t/n/k) == *'t/n/k  failed  exit 3 '* ]]
     reports partial report contention
     path=$(results | grep -a /t/n/k)
