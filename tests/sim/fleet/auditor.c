@@ -418,6 +418,19 @@ static bool must_raise_alarm(const struct truth *truth, const json_t *job)
             !json_is_true(json_object_get(job, "running")));
 }
 
+/* A listing cannot show such a success once a still later run is lost, because
+ * a lost run is listed without its token. */
+static bool has_succeeded_after(const struct job_record *failed)
+{
+    for (const struct job_record *run = auditor.job_records + auditor.lost;
+         run < auditor.job_records + auditor.count; run++) {
+        if (strcmp(run->key, failed->key) == 0 && run->token > failed->token &&
+            run->is_recorded && run->ended_at != NEVER && !run->has_failed)
+            return true;
+    }
+    return false;
+}
+
 static const json_t *job_in(const struct jobs_result *result)
 {
     return json_array_get(json_object_get(result->output, "jobs"), 0);
@@ -442,7 +455,7 @@ static void ask_jobs(struct tool_place place, struct job_record about)
         verdict_fail("ignorant", "the runs of %s are not known", about.key);
     if (job_in(&before) && must_raise_alarm(&truth, job_in(&before)))
         check = tools_jobs(place, about.key, true);
-    if (check.status == 0)
+    if (check.status == 0 && !has_succeeded_after(&truth.last))
         after = tools_jobs(place, about.key, false);
     if (job_in(&after) && !after.says_incomplete &&
         must_raise_alarm(&truth, job_in(&after)))
