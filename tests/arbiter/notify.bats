@@ -96,6 +96,7 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
 }
 
 @test "300 failures survive a webhook that fails in each way, which fails a check" {
+    command -v promtool >/dev/null || skip 'no promtool'
     curl -sf --unix-socket "$socket" -d '{"status":127}' 'http://a/v1/not-started/t/n/[1-300]'
     echo hang >mode
     notifier_start
@@ -225,6 +226,7 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
 }
 
 @test "a command delivers the message, here through Apprise" {
+    command -v apprise >/dev/null || skip 'no apprise'
     recipe holdfast-cron.7 'notify_command' | sed "s,/etc/holdfast,$D," >>holdfast.yaml
     echo "mmost://127.0.0.1:$port/token" >apprise.conf
     lockctl notify --test
