@@ -9,6 +9,8 @@ teardown() { lockctl_teardown; }
 # watches [OPTION...] [KEY]: start a watch in the background and wait until it is ready.
 # Its output goes to $D/seen, its pid is $watcher.
 watches() {
+    # The output of an earlier watch must not pass for this one's.
+    rm -f "$D/seen" "$D/watch.err"
     lockctl watch "$@" >"$D/seen" 2>"$D/watch.err" 3>&- &
     watcher=$!
     pids+=("$watcher")
