@@ -195,8 +195,11 @@ stored_revocations() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --pri
     waiter=$!
     pids+=($waiter)
     within 60 grep -q 'does not know that class.*trying again' waiter.err
+    # Between these steps the policy is readable and lacks the class, which would end the wait.
+    kill -STOP $waiter
     ctl del --prefix $path/
     echo 'key: t/n/later' >one.classes/later.yaml
     within 30 lockctl policy apply
+    kill -CONT $waiter
     wait $waiter
 }
