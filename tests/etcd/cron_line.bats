@@ -144,10 +144,8 @@ revision() {
 @test "one arbiter with a wrong clock stops no job" {
     fleet_start first second
     stop first
-    # libfaketime hangs in jemalloc, so the C library comes before that. It also hangs in
-    # AddressSanitizer's allocator, unless this option keeps that from reading the clock.
+    # libfaketime hangs in jemalloc, so the C library comes before that.
     LD_PRELOAD="$("$with_clock" +0 printenv LD_PRELOAD) libc.so.6" \
-        ASAN_OPTIONS=${ASAN_OPTIONS-}:allocator_release_to_os_interval_ms=-1 \
         FAKETIME=+1h FAKETIME_DONT_FAKE_MONOTONIC=1 serve first
     within 60 is_ready first
     enroll web1 first second

@@ -325,7 +325,6 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
 
     # See tests/etcd/cron_line.bats for these variables.
     later=(env "LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) libc.so.6"
-        "ASAN_OPTIONS=${ASAN_OPTIONS-}:allocator_release_to_os_interval_ms=-1"
         FAKETIME=+12m FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1)
     arbiter() { exec "${later[@]}" arbiter "$@"; }
     serve later 'a b' "$ENTITY_B"
