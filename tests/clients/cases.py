@@ -8,6 +8,7 @@ import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from dataclasses import dataclass
 
 from proxy import DROP, UNAVAILABLE, ask
@@ -23,13 +24,17 @@ class Case:
     function: object
     rules: list
     sessions: list
+    exclusion: object  # a context manager in which the case runs
 
 
 CASES = []  # the cases start in this order, so the long ones come first
 
 
-def case(rules="", sessions=ALONE):
-    return lambda function: CASES.append(Case(function, rules.split(), sessions))
+def case(rules="", sessions=ALONE, one_at_a_time=False):
+    """`one_at_a_time` keeps the clients from running this case together. It is for a case whose
+    load comes so late that admission.py cannot measure it."""
+    exclusion = threading.Lock() if one_at_a_time else nullcontext()
+    return lambda function: CASES.append(Case(function, rules.split(), sessions, exclusion))
 
 
 def check_deadline(client, key, latest):
@@ -112,7 +117,8 @@ def one_request_renews_500_keys_through_a_force_release_and_a_killed_arbiter(sce
     client.hold(scene.key)  # rule L8: the session is full
 
 
-@case("L1 L2")
+# After ten idle seconds, the renewals and their hedges make 200 TLS handshakes with the proxy.
+@case("L1 L2", one_at_a_time=True)
 def a_hundred_sessions_outlive_a_silent_arbiter(scene):
     client = scene.client(ttl=30)
     keys = [f"{scene.key}-{number}" for number in range(100)]

@@ -34,7 +34,7 @@ ADAPTERS = {
 
 def play(adapter, case, sessions):
     """Runs one case. Returns None if it passes, or else the exception and a report."""
-    with admission.admitted(), Scene(adapter, sessions) as scene:
+    with case.exclusion, admission.admitted(), Scene(adapter, sessions) as scene:
         try:
             case.function(scene)
         except Exception as error:
