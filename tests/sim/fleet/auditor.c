@@ -306,6 +306,21 @@ static int64_t choose_time(struct tool_place place,
     return (about->started_at + about->held_until) / 2;
 }
 
+/*
+ * Return whether a job got `key` within TOLERANCE of the time `at`. In the
+ * middle of one shared hold, it may then be unknown whether another had begun.
+ */
+static bool is_near_grant(const char *key, int64_t at)
+{
+    for (const struct job_record *run = auditor.job_records;
+         run < auditor.job_records + auditor.count; run++) {
+        if (strcmp(run->key, key) == 0 && at >= run->started_at - TOLERANCE &&
+            at <= run->started_at + TOLERANCE)
+            return true;
+    }
+    return false;
+}
+
 static void ask_who(struct tool_place place, struct job_record about)
 {
     int64_t at = choose_time(place, &about);
@@ -319,7 +334,7 @@ static void ask_who(struct tool_place place, struct job_record about)
     if (answer != HF_WHO_UNKNOWN)
         check_holders(about.key, at, answer, &spans);
     else if (planned_harm() == HARMLESS && !task_is_killed() &&
-             at > about.started_at + TOLERANCE &&
+             at > about.started_at && !is_near_grant(about.key, at) &&
              at < about.held_until - TOLERANCE)
         verdict_fail("ignorant", "it is not known who had %s at %.1f s",
                      about.key, seconds(at));
