@@ -206,6 +206,19 @@ static void restarts_and_pauses_are_no_news(void **state)
     assert_told(world, 80, "PROBLEM n0");
 }
 
+static void a_check_does_not_fail_while_it_has_no_result(void **state)
+{
+    struct world *world = *state;
+
+    world->findings[SOURCE_SERVER] = 1;
+    assert_quiet(world, 10);
+    world->is_unreadable = true;
+    assert_quiet(world, 10 * MINUTE);
+    world->is_unreadable = false;
+    assert_quiet(world, 40);
+    assert_told(world, 30, "PROBLEM n0");
+}
+
 static void nothing_is_lost_while_the_chat_is_down(void **state)
 {
     struct world *world = *state;
@@ -314,6 +327,7 @@ int main(void)
         IN_WORLD(a_job_that_flaps_is_told_once_an_hour),
         IN_WORLD(a_problem_that_lasts_is_told_although_its_job_has_flapped),
         IN_WORLD(restarts_and_pauses_are_no_news),
+        IN_WORLD(a_check_does_not_fail_while_it_has_no_result),
         IN_WORLD(nothing_is_lost_while_the_chat_is_down),
         IN_WORLD(what_cannot_be_read_is_not_over),
         IN_WORLD(a_standby_tells_only_of_its_own_server),

@@ -193,6 +193,7 @@ void tracker_begin(struct tracker *tracker, int64_t now_ms, int day,
     if (tracker->round && day != tracker->day)
         tracker->owes_summary = true;
     tracker->day = day;
+    tracker->previous_ms = tracker->now_ms;
     tracker->now_ms = now_ms;
     tracker->round++;
     drop_old_entries(tracker);
@@ -272,6 +273,9 @@ bool tracker_see(struct tracker *tracker, const struct finding *finding)
         entry = insert(tracker, finding);
     if (!entry)
         return false;
+    /* The rounds in which a check had no result do not count as its failure. */
+    if (entry->phase == PENDING && entry->seen_ms < tracker->previous_ms)
+        entry->began_ms += tracker->previous_ms - entry->seen_ms;
     entry->seen_round = tracker->round;
     entry->seen_ms = tracker->now_ms;
     if (finding->recovery_id)

@@ -49,6 +49,7 @@ struct tracker {
     uint64_t round;
     int day;
     int64_t now_ms;
+    int64_t previous_ms; /* when the round before this one began */
     int64_t holder_seen_ms;
     int64_t news_since_ms; /* 0 while there is nothing to tell */
     int64_t next_attempt_ms;
