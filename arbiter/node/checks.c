@@ -356,9 +356,9 @@ static void add_etcd_servers(const struct shard *shard,
         const char *trouble = NULL;
 
         if (probe_lacks_majority(shard->probe))
-            trouble = "etcd has no majority";
+            trouble = HF_SERVER_NO_MAJORITY;
         else if (!status->members[i].has_answered)
-            trouble = "etcd does not answer";
+            trouble = HF_SERVER_NO_ETCD;
         hf_health_add_server(health, status->members[i].address,
                              shard->config.name, trouble);
     }

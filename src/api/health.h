@@ -30,6 +30,10 @@ struct hf_check {
     char text[2 * HF_ERROR_TEXT_MAX + 2]; /* `found` and `remedy` in one line */
 };
 
+/* The clauses about etcd in the text of a server that is not healthy. */
+#define HF_SERVER_NO_MAJORITY "etcd has no majority"
+#define HF_SERVER_NO_ETCD "etcd does not answer"
+
 /* A machine that runs an arbiter, a member of etcd, or both. */
 struct hf_server_health {
     char name[256];

@@ -4,6 +4,7 @@
 # as fast as the real one. tests/unit/test_lockctl_notify.c tests what is posted when.
 load arbiter
 load force
+load notifier
 load ../lib/recipe
 load ../monitoring/checks
 
@@ -27,13 +28,6 @@ teardown() {
     arbiter_teardown
 }
 
-notifier_start() {
-    LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) FAKETIME='+0 x5' \
-        STATE_DIRECTORY=$D lockctl notify 2>>notify.log 3>&- &
-    notifier=$!
-    pids=("$notifier" "${pids[@]}")
-}
-told() { within 60 grep -E -- "$1" posted; }
 is_elected() { lockctl ls | grep "$LOCK"; }
 set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
 

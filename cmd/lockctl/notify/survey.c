@@ -14,7 +14,7 @@
 
 /* The checks whose results do not depend on the arbiter that makes them. */
 #define CLUSTER_CHECKS                                                         \
-    "majority seal members redundancy arbiters space records ca "              \
+    "majority seal members redundancy space records ca "                       \
     "etcd-ca etcd-server move"
 #define HEALTH_LIMIT hf_span_ms(5000)
 
@@ -243,7 +243,8 @@ static enum hf_err read_health(struct survey *survey, struct hf_health *health,
     lockctl_await_http(survey->ctl, survey->http, &call,
                        hf_time_add(sys->steady(sys), HEALTH_LIMIT));
     if (!call.status)
-        err = hf_error_set(error, HF_ERR_UNAVAILABLE, "it does not answer: %s",
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "it does not answer on its socket (%s)",
                            call.error.text);
     else if (call.status != 200 || !call.answer.size)
         err =
@@ -254,6 +255,22 @@ static enum hf_err read_health(struct survey *survey, struct hf_health *health,
                               call.answer.size, health, error);
     hf_buf_clear(&call.answer);
     return err;
+}
+
+/* Returns whether the check fails only to say what see_server says. */
+static bool repeats_servers(const struct hf_health *health,
+                            const struct hf_check *check)
+{
+    if (strcmp(check->name, "members") != 0)
+        return strcmp(check->name, "arbiters") == 0;
+    for (size_t i = 0; i < health->server_count; i++) {
+        const struct hf_server_health *server = &health->servers[i];
+
+        if (strcmp(server->cluster, check->cluster) == 0 &&
+            strstr(server->text, HF_SERVER_NO_ETCD))
+            return true;
+    }
+    return false;
 }
 
 static void see_check(struct survey *survey, const struct hf_check *check)
@@ -287,9 +304,11 @@ static void see_server(struct survey *survey,
                                     .subject = subject.text,
                                     .state = "out of service",
                                     .text = server->text,
-                                    .command = ""};
+                                    .command = "lockctl doctor"};
 
-    see(survey, &finding, !server->healthy);
+    /* The check "majority" tells that once for all servers. */
+    if (strcmp(server->text, HF_SERVER_NO_MAJORITY) != 0)
+        see(survey, &finding, !server->healthy);
 }
 
 /* Returns the worst level of the checks. */
@@ -299,7 +318,8 @@ static enum hf_check_level see_health(struct survey *survey,
     enum hf_check_level worst = HF_CHECK_OK;
 
     for (size_t i = 0; i < health->check_count; i++) {
-        see_check(survey, &health->checks[i]);
+        if (!repeats_servers(health, &health->checks[i]))
+            see_check(survey, &health->checks[i]);
         if (health->checks[i].level > worst)
             worst = health->checks[i].level;
     }
@@ -308,16 +328,25 @@ static enum hf_check_level see_health(struct survey *survey,
     return worst;
 }
 
+static bool lacks_majority(const struct hf_health *health)
+{
+    for (size_t i = 0; i < health->server_count; i++) {
+        if (strstr(health->servers[i].text, HF_SERVER_NO_MAJORITY))
+            return true;
+    }
+    return false;
+}
+
 /* Records whether `what` could be read. `error` is NULL if so. */
 static void see_reading(struct survey *survey, const char *what,
-                        const struct hf_error *error)
+                        const char *command, const struct hf_error *error)
 {
     struct phrase subject = phrase_of("%s on %s", what, survey->server);
     const struct finding finding = {.source = SOURCE_SERVER,
                                     .subject = subject.text,
                                     .state = "unavailable",
                                     .text = error ? error->text : "",
-                                    .command = "lockctl doctor"};
+                                    .command = command};
 
     see(survey, &finding, error != NULL);
 }
@@ -328,17 +357,23 @@ void survey_run(struct survey *survey)
     struct hf_error error;
     bool has_failed = read_health(survey, &health, &error);
     enum hf_check_level worst = see_health(survey, &health);
+    bool has_majority = !lacks_majority(&health);
 
     hf_health_clear(&health);
     if (!survey->jobs_read_ms || !tracker_needs(survey->tracker, SOURCE_JOBS))
         survey->jobs_read_ms = wall_ms(survey);
-    see_reading(survey, "arbiter", has_failed ? &error : NULL);
+    see_reading(survey, "arbiter",
+                "systemctl status holdfast-arbiter # on that server",
+                has_failed ? &error : NULL);
     if (has_failed)
         return;
     has_failed = read_hosts(survey, &error) ||
                  read_jobs(survey, SOURCE_JOBS, &error) ||
                  read_jobs(survey, SOURCE_PAUSES, &error);
-    see_reading(survey, "list of jobs", has_failed ? &error : NULL);
+    /* Without a majority, the failure has been told with its cause. */
+    if (has_majority)
+        see_reading(survey, "list of jobs", "lockctl doctor",
+                    has_failed ? &error : NULL);
     /* The arbiter leaves out the checks that depend on a failed one, so a
      * missing result does not always mean that its problem is over. */
     if (worst != HF_CHECK_CRITICAL)

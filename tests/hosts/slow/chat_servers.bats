@@ -19,6 +19,13 @@ revive_server() {
     on "$1" 'systemctl start --no-block holdfast-etcd holdfast-arbiter'
 }
 
+# only_problems REGEX: forget the messages, and fail if a problem has had another subject.
+only_problems() {
+    forget_messages >"$D/told"
+    cat "$D/told"
+    ! grep PROBLEM "$D/told" | grep -vE "PROBLEM ($1):"
+}
+
 @test "one setting makes one server post" {
     set_up_chat
     sleep 15
@@ -39,8 +46,20 @@ revive_server() {
     on web1 'lockrun --key=shop/prod/untold -- true'
     told 60 '^OVER job shop/prod/untold'
     told 180 "^OVER server $dead"
-    told 120 '^OVER check members'
-    forget_messages
+    only_problems "job shop/prod/untold|server $dead"
+}
+
+@test "a server whose services are stopped is told once by itself, and once by the others" {
+    local stopped
+    stopped=$(poster)
+    on "$stopped" 'systemctl stop holdfast-arbiter holdfast-etcd'
+    told 180 "^PROBLEM arbiter on $stopped"
+    told 180 "^PROBLEM server $stopped"
+    revive_server "$stopped"
+    told 180 "^OVER arbiter on $stopped"
+    told 180 "^OVER server $stopped"
+    # The server that takes over repeats what has ended in the last two minutes.
+    only_problems "job shop/prod/untold|(server|arbiter on) $stopped"
 }
 
 @test "the majority is lost with the posting server; the survivor tells that, and its end" {
@@ -53,7 +72,7 @@ revive_server() {
     told 180 '^OVER check majority'
     for name in $dead; do told 180 "^OVER server $name"; done
     becomes_healthy
-    forget_messages
+    only_problems "check majority|server (${dead/ /|})"
 }
 
 @test "a healthy hour with a deploy, a pause and an upgrade of the servers posts no problem" {

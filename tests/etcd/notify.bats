@@ -1,0 +1,46 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests what lockctl notify posts when members of etcd are lost. All members have the address
+# 127.0.0.1, so they count as one server; tests/hosts/slow/chat_servers.bats has separate ones.
+load ../arbiter/arbiter
+load ../arbiter/notifier
+load etcd
+
+setup() {
+    etcd_setup
+    cd "$D"
+    echo "notify_command: cat >>$D/posted" >holdfast.yaml
+    export HOLDFAST_CONFIG=$D/holdfast.yaml
+    etcd_cluster three 3
+    etcd_serve
+    first_epoch
+    notifier_start
+    told 'summary'
+    : >posted
+}
+teardown() {
+    cat posted notify.log || :
+    etcd_teardown
+}
+
+# Prints what was posted as a problem. The test's arbiter has no snapshots, and may say so.
+subjects() { sed -nE '/check snapshot/d; s/^(WAS A )?PROBLEM ([^:]*):.*/\2/p' posted; }
+
+@test "a lost member is one problem" {
+    etcd_kill three 2
+    told '^PROBLEM server 127.0.0.1: etcd does not answer'
+    etcd_member three 2
+    told '^OVER server 127.0.0.1'
+    [ "$(subjects)" = 'server 127.0.0.1' ]
+}
+
+@test "a lost majority is one problem" {
+    etcd_kill three 1
+    etcd_kill three 2
+    told '^PROBLEM check majority'
+    sleep 20 # for the problems that would be noticed later
+    etcd_member three 1
+    etcd_member three 2
+    told '^OVER check majority'
+    [ "$(subjects)" = 'check majority' ]
+}
