@@ -12,7 +12,8 @@ setup() {
     echo "notify_command: cat >>$D/posted" >holdfast.yaml
     export HOLDFAST_CONFIG=$D/holdfast.yaml
     etcd_cluster three 3
-    etcd_serve
+    echo 'arbiters: [127.0.0.1:1]' >arbiter.yaml
+    serve
     first_epoch
     notifier_start
     told 'summary'
@@ -23,12 +24,14 @@ teardown() {
     etcd_teardown
 }
 
+serve() { etcd_serve --config=arbiter.yaml --address=127.0.0.1:1; }
+
 # Prints what was posted as a problem. The test's arbiter has no snapshots, and may say so.
 subjects() { sed -nE '/check snapshot/d; s/^(WAS A )?PROBLEM ([^:]*):.*/\2/p' posted; }
 
 @test "a lost member is one problem" {
     etcd_kill three 2
-    told '^PROBLEM server 127.0.0.1: etcd does not answer'
+    told '^PROBLEM server 127.0.0.1: etcd does not answer .2 of 3 .*Replace a dead server'
     etcd_member three 2
     told '^OVER server 127.0.0.1'
     [ "$(subjects)" = 'server 127.0.0.1' ]
@@ -43,4 +46,16 @@ subjects() { sed -nE '/check snapshot/d; s/^(WAS A )?PROBLEM ([^:]*):.*/\2/p' po
     etcd_member three 2
     told '^OVER check majority'
     [ "$(subjects)" = 'check majority' ]
+}
+
+@test "an arbiter that starts without a majority ends no problem, and adds none" {
+    etcd_kill three 2
+    told '^PROBLEM server'
+    etcd_kill three 1
+    told '^PROBLEM check majority'
+    arbiter_stop KILL || :
+    serve
+    sleep 30
+    [ "$(grep -c ^OVER posted)" = 0 ]
+    [ "$(subjects | paste -sd,)" = 'server 127.0.0.1,check majority' ]
 }

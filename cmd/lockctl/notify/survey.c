@@ -257,20 +257,46 @@ static enum hf_err read_health(struct survey *survey, struct hf_health *health,
     return err;
 }
 
-/* Returns whether the check fails only to say what see_server says. */
+/* Returns the check `name` if it has that level, or NULL. A `cluster` of NULL
+ * stands for any. */
+static const struct hf_check *find_check(const struct hf_health *health,
+                                         const char *name, const char *cluster,
+                                         enum hf_check_level level)
+{
+    for (size_t i = 0; i < health->check_count; i++) {
+        const struct hf_check *check = &health->checks[i];
+
+        if (check->level == level && strcmp(check->name, name) == 0 &&
+            (!cluster || strcmp(check->cluster, cluster) == 0))
+            return check;
+    }
+    return NULL;
+}
+
+static bool lacks_majority(const struct hf_health *health, const char *cluster)
+{
+    return find_check(health, "majority", cluster, HF_CHECK_CRITICAL) != NULL;
+}
+
+/* Returns the check with the cause and the remedy for this server, or NULL. */
+static const struct hf_check *check_about(const struct hf_health *health,
+                                          const struct hf_server_health *server)
+{
+    if (strstr(server->text, HF_SERVER_NO_ETCD))
+        return find_check(health, "members", server->cluster,
+                          HF_CHECK_CRITICAL);
+    return find_check(health, "arbiters", NULL, HF_CHECK_WARNING);
+}
+
+/* Returns whether the check only says what see_server says. */
 static bool repeats_servers(const struct hf_health *health,
                             const struct hf_check *check)
 {
-    if (strcmp(check->name, "members") != 0)
-        return strcmp(check->name, "arbiters") == 0;
     for (size_t i = 0; i < health->server_count; i++) {
-        const struct hf_server_health *server = &health->servers[i];
-
-        if (strcmp(server->cluster, check->cluster) == 0 &&
-            strstr(server->text, HF_SERVER_NO_ETCD))
+        if (check_about(health, &health->servers[i]) == check)
             return true;
     }
-    return false;
+    return strcmp(check->name, "arbiters") == 0;
 }
 
 static void see_check(struct survey *survey, const struct hf_check *check)
@@ -294,21 +320,26 @@ static void see_check(struct survey *survey, const struct hf_check *check)
 }
 
 /* The checks alone would not change when a second server fails. */
-static void see_server(struct survey *survey,
+static void see_server(struct survey *survey, const struct hf_health *health,
                        const struct hf_server_health *server)
 {
+    const struct hf_check *check = check_about(health, server);
+    struct phrase text = check ? phrase_of("%s (%s)", server->text, check->text)
+                               : phrase_of("%s", server->text);
     struct phrase subject =
         phrase_of("server %s%s%s", server->name,
                   server->cluster[0] ? " of " : "", server->cluster);
     const struct finding finding = {.source = SOURCE_CLUSTER,
                                     .subject = subject.text,
                                     .state = "out of service",
-                                    .text = server->text,
+                                    .text = text.text,
                                     .command = "lockctl doctor"};
 
-    /* The check "majority" tells that once for all servers. */
-    if (strcmp(server->text, HF_SERVER_NO_MAJORITY) != 0)
-        see(survey, &finding, !server->healthy);
+    /* Without a majority, nothing is known of the etcd of a single server. */
+    if (lacks_majority(health, server->cluster) &&
+        (server->healthy || strcmp(server->text, HF_SERVER_NO_MAJORITY) == 0))
+        return;
+    see(survey, &finding, !server->healthy);
 }
 
 /* Returns the worst level of the checks. */
@@ -324,17 +355,8 @@ static enum hf_check_level see_health(struct survey *survey,
             worst = health->checks[i].level;
     }
     for (size_t i = 0; i < health->server_count; i++)
-        see_server(survey, &health->servers[i]);
+        see_server(survey, health, &health->servers[i]);
     return worst;
-}
-
-static bool lacks_majority(const struct hf_health *health)
-{
-    for (size_t i = 0; i < health->server_count; i++) {
-        if (strstr(health->servers[i].text, HF_SERVER_NO_MAJORITY))
-            return true;
-    }
-    return false;
 }
 
 /* Records whether `what` could be read. `error` is NULL if so. */
@@ -357,7 +379,7 @@ void survey_run(struct survey *survey)
     struct hf_error error;
     bool has_failed = read_health(survey, &health, &error);
     enum hf_check_level worst = see_health(survey, &health);
-    bool has_majority = !lacks_majority(&health);
+    bool has_majority = !lacks_majority(&health, NULL);
 
     hf_health_clear(&health);
     if (!survey->jobs_read_ms || !tracker_needs(survey->tracker, SOURCE_JOBS))
@@ -371,7 +393,7 @@ void survey_run(struct survey *survey)
                  read_jobs(survey, SOURCE_JOBS, &error) ||
                  read_jobs(survey, SOURCE_PAUSES, &error);
     /* Without a majority, the failure has been told with its cause. */
-    if (has_majority)
+    if (has_majority || !has_failed)
         see_reading(survey, "list of jobs", "lockctl doctor",
                     has_failed ? &error : NULL);
     /* The arbiter leaves out the checks that depend on a failed one, so a
