@@ -121,3 +121,22 @@ END
     [ "${#lines[@]}" = 1 ]
     [ ! -e ran ]
 }
+
+@test "a store in the lower layer of an overlay is one store, also through a second mount" {
+    [ "$(id -u)" = 0 ] || skip 'only root can mount'
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
+    mkdir layers merged bound
+    unshare -m bash -ex <<'END'
+mount -t tmpfs -o mode=755 none layers
+mkdir layers/{low,up,work}
+lockrun --store="$PWD/layers/low/db" --key=t/n/k -- true
+mount -t overlay -o lowerdir=layers/low,upperdir=layers/up,workdir=layers/work none merged
+mount --bind merged bound
+# The store is now a copy, so its first lock waits for the jobs of the original.
+for folder in merged bound; do
+    lockrun --store="$PWD/merged/db" --key=t/n/k -w 120 -- env -i PATH="$PATH" \
+        lockrun --store="$PWD/$folder/db" --key=t/n/k -n -- touch ran 2>&1 | grep 'k is held by'
+done
+END
+    [ ! -e ran ]
+}

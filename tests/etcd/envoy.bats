@@ -180,3 +180,42 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
     within 30 is_refused k
     for i in {1..20}; do is_refused k$i; done
 }
+
+# tls_client [OPTION...]: connect to $port as a host, and send the standard input.
+tls_client() {
+    timeout 60 openssl s_client -connect "127.0.0.1:$port" -cert "$tls/host.pem" \
+        -key "$tls/key.pem" "$@" 2>&1
+}
+
+@test "an arbiter refuses TLS 1.1 and renegotiation" {
+    port=${ports[1]}
+    run tls_client -tls1_1 -cipher DEFAULT@SECLEVEL=0 </dev/null
+    [[ $output == *'alert protocol version'* ]]
+    mkfifo "$D/input"
+    { echo R >&0; run tls_client -tls1_2; } <>"$D/input"
+    [[ $output == *RENEGOTIATING*'no renegotiation'* ]]
+}
+
+@test "no request is smuggled past Envoy with another host's certificate" {
+    local crlf=$'\r\n' inner framing
+    inner="GET /v1/locks HTTP/1.1${crlf}Host: a${crlf}Connection: close$crlf"
+    inner+="X-Forwarded-Client-Cert: $(forwarded spiffe)$crlf$crlf"
+    local whole="Content-Length: $((${#inner} + 5))" chunked='Transfer-Encoding: chunked'
+    envoy_start
+    for framing in "$whole" "$chunked" "$whole$crlf$chunked" "$whole${crlf}Content-Length: 5" \
+        "$whole$crlf${chunked/:/ :}" "$whole$crlf$chunked, identity" "$whole$crlf ${chunked}" \
+        "$whole${crlf}A: b"$'\n'"$chunked" "$whole${crlf}A: b"$'\r'"$chunked" \
+        "$whole${crlf}Connection: content-length" "$whole${crlf}Expect: 100-continue"; do
+        for method in GET POST; do
+            printf '%s\r\n' "$method /v1/locks/t/n/k HTTP/1.1" 'Host: a' 'Connection: close' \
+                "$framing" '' 0 '' "$inner" >"$D/request"
+            run tls_client -quiet <"$D/request"
+            [[ $output == *'HTTP/1.1 '* ]]
+        done
+    done
+    [ "$(as host /v1/locks)" = 200 ]
+    [ "$(cat "$D"/[12].log | grep -c by=spiffe)" = 0 ]
+    # The hidden request would have worked if it had come from Envoy.
+    port=${ports[1]} run tls_client -quiet -cert "$tls/server.pem" <<<"$inner"
+    within 30 grep by=spiffe "$D/1.log"
+}

@@ -531,3 +531,25 @@ is_recorded() {
     works
     never_sealed
 }
+
+@test "a learner among the endpoints neither seals nor stops the grants" {
+    cluster 2 --strict-reconfig-check=false
+    within 30 ctl member remove "$(member_id 1)"
+    kill -KILL "${etcd_pid[c/1]}" || :
+    wait "${etcd_pid[c/1]}" || :
+    rm -rf "$D/c/m1"
+    within 30 ctl member add m1 --learner --peer-urls="$(option 1 listen-peer-urls)"
+    echo --initial-cluster-state=existing >>"$D/c/m1.options"
+    etcd_member c 1
+    at=1 within 60 ctl get none --consistency=s
+    etcd_urls=$(url 1),$(url 0)
+    serve
+    first_epoch
+    holder 5m
+    # Meanwhile the arbiter can connect only to the learner.
+    down 0
+    sleep 2
+    up 0
+    works
+    never_sealed
+}
