@@ -571,6 +571,7 @@ static const struct hf_field TRAIL_in[] = {
     MEMBER("epoch", in.trail.epoch, U32, OPTIONAL),
     MEMBER("revision", in.trail.revision, U64, OPTIONAL),
     MEMBER("last", in.trail.last, U32, OPTIONAL),
+    MEMBER("skip_runs", in.trail.skip_runs, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field job_fields[] = {

@@ -811,6 +811,7 @@ struct hf_trail_in {
      * answer's `jobs`, and this many of the key's latest runs. At most
      * HF_TRAIL_LAST_MAX. */
     uint32_t last;
+    bool skip_runs; /* with `last`: return only the summaries */
 };
 struct hf_job_sum {
     char key[HF_KEY_SIZE];

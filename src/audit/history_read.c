@@ -496,7 +496,7 @@ static void record_gap(struct hf_trail_out *out, uint32_t epoch,
 /*
  * Add the runs that `select` returns. The query must have the columns of
  * LAST_RUNS. A corrupt run might have been a failure, so it is also reported as
- * a gap.
+ * a gap, even if the client does not want the runs.
  *
  * The queries for the last runs sort by position and not by time, so a step of
  * the clock cannot change which runs are last.
@@ -504,8 +504,13 @@ static void record_gap(struct hf_trail_out *out, uint32_t epoch,
 static void add_last_runs(struct page *page, sqlite3_stmt *select)
 {
     while (hf_history_next(page->history, select)) {
-        const struct hf_run *run = add_run(page, select);
+        struct hf_run skipped;
+        const struct hf_run *run = &skipped;
 
+        if (page->in->skip_runs)
+            load_run(page->history, select, &skipped);
+        else
+            run = add_run(page, select);
         if (!run || run->ended_by != HF_WHY_DAMAGED)
             continue;
         page->out->missing_ms++;

@@ -193,6 +193,7 @@ static void fill_trail_request(const struct reading *reading,
     page->whole = source->is_whole;
     memcpy(page->key, source->key, sizeof(page->key));
     page->in.trail.last = source->last;
+    page->in.trail.skip_runs = source->skip_runs;
     page->in.trail.from_ms = source->from_ms;
     page->in.trail.wants_runs = source->spans != NULL;
     if (source->window) {

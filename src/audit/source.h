@@ -65,6 +65,7 @@ struct hf_source {
      */
     int64_t from_ms;
     uint32_t last;
+    bool skip_runs; /* with `last`: the summaries are enough */
 
     /* ---- set by hf_source_read ---- */
     /* Why the store could not be read. The caller may set this beforehand. */

@@ -73,6 +73,8 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     exits 1 'died or lost' lockctl jobs --check
     exits 0 '"runs":2,"failures":1' answers 200 GET '/v1/trail?last=5'
     [ "$(grep -o '"state"' "$D/body" | wc -l)" = 2 ]
+    exits 0 '"runs":2,"failures":1' answers 200 GET '/v1/trail?last=5&skip_runs=true'
+    [[ $(<"$D/body") != *'"state"'* ]]
     [ "$(stat -c %a "$XDG_STATE_HOME"/holdfast-arbiter/*.trail)" = 600 ]
 }
 

@@ -615,6 +615,7 @@ int lockctl_jobs(struct lockctl *ctl)
         .history = {.key = listing.key,
                     .with_slots = true,
                     .wants_sums = true,
+                    .skip_runs = true,
                     .from_ms = now_ms(ctl) - ctl->since_ms}};
     int status = list_jobs(ctl, &listing);
 

@@ -192,7 +192,8 @@ static enum hf_err read_cluster(struct lockctl *ctl, struct history *history,
                                .job_room = history->sum_count,
                                .is_whole = history->is_whole,
                                .from_ms = history->from_ms,
-                               .last = history->wants_sums};
+                               .last = history->wants_sums,
+                               .skip_runs = history->skip_runs};
     enum hf_err err;
 
     memcpy(source.key, history->key, strlen(history->key) + 1);

@@ -70,7 +70,7 @@ struct history_jobs {
 };
 
 struct history {
-    /* The caller sets the members `key` through `wants_sums`. `key` is one key
+    /* The caller sets the members `key` through `skip_runs`. `key` is one key
      * if `is_whole` is set, and otherwise a prefix. */
     const char *key;
     bool is_whole;
@@ -87,6 +87,8 @@ struct history {
      * counts are stored in `sums`, sorted by key.
      */
     bool wants_sums;
+    bool
+        skip_runs; /* With `wants_sums`, the last runs are not needed either. */
     struct hf_job_sum *sums;
     size_t sum_count;
     struct history_runs runs;
