@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/sysmacros.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -165,4 +166,33 @@ void hf_proc_rename(const char *name, pid_t pid)
     snprintf(text, sizeof(text), "%s of pid %d", name, (int)pid);
     size = strnlen(text, (size_t)(end - first) - 1);
     memcpy(first, text, size);
+}
+
+pid_t hf_proc_flock_holder(const struct stat *about)
+{
+    FILE *locks = fopen("/proc/locks", "re");
+    char line[256];
+    char file[64];
+    long pid = 0;
+
+    snprintf(file, sizeof(file), " %02x:%02x:%llu ", major(about->st_dev),
+             minor(about->st_dev), (unsigned long long)about->st_ino);
+    /* Try several times, because the kernel skips lines if other locks are
+     * released between two reads. */
+    for (int tries = 0; locks && !pid && tries < 3; tries++) {
+        rewind(locks);
+        while (!pid && fgets(line, sizeof(line), locks)) {
+            /* "N: FLOCK ADVISORY WRITE PID MAJOR:MINOR:INODE START END" */
+            const char *kind = strstr(line, ": FLOCK ");
+
+            if (kind && strstr(line, file))
+                pid = strtol(kind + strcspn(kind, "-0123456789"), NULL, 10);
+        }
+    }
+    if (locks)
+        fclose(locks);
+    /* The process that took the lock may have exited and left it to a child. */
+    if (pid <= 0 || (kill((pid_t)pid, 0) && errno == ESRCH))
+        return 0;
+    return (pid_t)pid;
 }

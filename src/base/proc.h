@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 
 /*
@@ -65,5 +66,12 @@ bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms);
  * by name. Call it only in a child after fork.
  */
 void hf_proc_rename(const char *name, pid_t pid);
+
+/*
+ * Return the process that holds a flock(2) on this file, according to
+ * proc_locks(5), or 0 if it cannot be found. On btrfs it is never found,
+ * because stat(2) reports another device number there than /proc/locks does.
+ */
+pid_t hf_proc_flock_holder(const struct stat *about);
 
 #endif

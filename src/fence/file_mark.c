@@ -11,10 +11,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/field.h"
+#include "base/proc.h"
 
 /*
  * A slot has room for the longest key and session id together with all other
@@ -299,37 +299,6 @@ static int still_has_name(const struct hf_fence_path *location,
     return here.st_ino == there.st_ino && here.st_dev == there.st_dev;
 }
 
-/*
- * Return the pid of the process that has locked the file, according to
- * proc_locks(5), or 0 if it cannot be found.
- */
-static long find_lock_owner(const struct stat *stat)
-{
-    FILE *locks = fopen("/proc/locks", "re");
-    char wanted[64];
-    char line[256];
-    long owner = 0;
-
-    if (!locks)
-        return 0;
-    snprintf(wanted, sizeof(wanted), " %02x:%02x:%ju ", major(stat->st_dev),
-             minor(stat->st_dev), (uintmax_t)stat->st_ino);
-    while (!owner && fgets(line, sizeof(line), locks)) {
-        const char *mode = strstr(line, " WRITE ");
-
-        if (!mode)
-            mode = strstr(line, " READ ");
-        /*
-         * The pid is the first number after READ or WRITE. Processes that only
-         * wait for the lock do not match: their lines have ": -> FLOCK".
-         */
-        if (mode && strstr(line, ": FLOCK ") && strstr(line, wanted))
-            owner = strtol(mode + strcspn(mode, "0123456789"), NULL, 10);
-    }
-    fclose(locks);
-    return owner;
-}
-
 static enum hf_err report_lock_timeout(const struct hf_fence_path *location,
                                        struct hf_sys *sys, const char *name,
                                        struct hf_error *error)
@@ -339,7 +308,7 @@ static enum hf_err report_lock_timeout(const struct hf_fence_path *location,
     long owner = 0;
 
     if (sys->lstat(sys, location->folder, name, &stat) == 0)
-        owner = find_lock_owner(&stat);
+        owner = hf_proc_flock_holder(&stat);
     if (owner > 0)
         snprintf(who, sizeof(who), "process %ld", owner);
     return hf_error_set(error, HF_ERR_UNAVAILABLE,

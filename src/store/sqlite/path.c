@@ -9,12 +9,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <mntent.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/proc.h"
 #include "store/sqlite/sqlite.h"
 
 enum hf_err hf_sqlite_default_path(uid_t uid, char *to, size_t size)
@@ -123,38 +123,13 @@ bool hf_sqlite_distrust(struct hf_db *db, const char *path,
                       remedy ? remedy : "fix or remove it");
 }
 
-/*
- * On btrfs the process that holds the lock is never found, because stat(2)
- * reports another device number there than /proc/locks does.
- */
 const char *hf_sqlite_lock_holder(struct hf_sys *sys, int fd,
                                   char who[HF_SQLITE_HOLDER_SIZE])
 {
-    struct stat about = {.st_ino = 0};
-    FILE *locks =
-        sys->fstat(sys, fd, &about) ? NULL : fopen("/proc/locks", "re");
-    char line[256];
-    char file[64];
-    long pid = 0;
+    struct stat about;
+    long pid = sys->fstat(sys, fd, &about) ? 0 : hf_proc_flock_holder(&about);
 
-    snprintf(file, sizeof(file), " %02x:%02x:%llu ", major(about.st_dev),
-             minor(about.st_dev), (unsigned long long)about.st_ino);
-    /* Try several times, because the kernel skips lines if other locks are
-     * released between two reads. */
-    for (int tries = 0; locks && !pid && tries < 3; tries++) {
-        rewind(locks);
-        while (!pid && fgets(line, sizeof(line), locks)) {
-            /* "N: FLOCK ADVISORY WRITE PID MAJOR:MINOR:INODE START END" */
-            const char *kind = strstr(line, ": FLOCK ");
-
-            if (kind && strstr(line, file))
-                pid = strtol(kind + strcspn(kind, "-0123456789"), NULL, 10);
-        }
-    }
-    if (locks)
-        fclose(locks);
-    /* The process that took the lock may have exited and left it to a child. */
-    if (pid <= 0 || (kill((pid_t)pid, 0) && errno == ESRCH))
+    if (!pid)
         return "another process";
     snprintf(who, HF_SQLITE_HOLDER_SIZE, "process %ld", pid);
     return who;
