@@ -66,19 +66,19 @@ enum {
     SLOW_TTL_DIVISOR = 60
 };
 
-#define SLOW_MIN hf_span_ms(250)
-#define DEMAND_WINDOW hf_span_ms(2000)
-#define QUEUE_LIMIT hf_span_ms(5000)
+#define SLOW_MIN hf_duration_ms(250)
+#define DEMAND_WINDOW hf_duration_ms(2000)
+#define QUEUE_LIMIT hf_duration_ms(5000)
 /* A request that is still running after this time gives up its seats. Otherwise
  * the requests for one unreachable etcd cluster would occupy all seats, and
  * block the requests for the other clusters. */
-#define SEAT_LIMIT hf_span_ms(1000)
-#define QUEUE_POLL_EVERY hf_span_ms(10)
-#define FORGET_EVERY hf_span_ms(10000)
-#define LOG_EVERY hf_span_ms(10000)
+#define SEAT_LIMIT hf_duration_ms(1000)
+#define QUEUE_POLL_EVERY hf_duration_ms(10)
+#define FORGET_EVERY hf_duration_ms(10000)
+#define LOG_EVERY hf_duration_ms(10000)
 /* A limit that was near is reported for this long, so that monitoring also sees
  * a short peak. */
-#define NEAR_LIMIT_LASTS hf_span_ms(15 * 60 * 1000)
+#define NEAR_LIMIT_LASTS hf_duration_ms(15 * 60 * 1000)
 
 struct admission_ticket {
     /* While the request is queued, this links the ticket into the queue of its
@@ -531,10 +531,10 @@ static void measure_renewal(struct admission *admission,
                             int64_t ttl_ms)
 {
     struct hf_time since = ticket->since;
-    struct hf_span took = hf_time_since(admission->context->now, since);
+    struct hf_duration took = hf_time_since(admission->context->now, since);
 
     if (took.ns < SLOW_MIN.ns ||
-        took.ns < hf_span_ms(ttl_ms).ns / SLOW_TTL_DIVISOR) {
+        took.ns < hf_duration_ms(ttl_ms).ns / SLOW_TTL_DIVISOR) {
         /* End the series of slow renewals only if this renewal took less than
          * SLOW_MIN. A longer delay may be harmless for this session's long TTL,
          * but still be too long for sessions with shorter TTLs. */
@@ -550,7 +550,7 @@ static void measure_renewal(struct admission *admission,
     admission->is_overloaded |=
         since.ns >= admission->slow_since.ns && has_load(admission);
     admission->slow_until =
-        hf_time_add(admission->context->now, (struct hf_span){2 * took.ns});
+        hf_time_add(admission->context->now, (struct hf_duration){2 * took.ns});
 }
 
 void admission_answered(struct admission *admission,
@@ -826,7 +826,7 @@ static void begin_share(struct admission *admission, enum hf_priority priority)
     if (priority == HF_PRIORITIES)
         return;
     admission->share_ends =
-        hf_time_add(now, hf_span_ms(levels[priority].share_ms));
+        hf_time_add(now, hf_duration_ms(levels[priority].share_ms));
     if (admission->levels[priority].flow_count)
         unseat_waiting(&admission->levels[priority], now);
 }

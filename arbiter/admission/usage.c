@@ -145,7 +145,8 @@ static bool recheck_overdue(struct charge *charge, struct hf_time now)
         traits->count_keys(traits->context, charge->id - charge->account->id);
     if (keys < 0)
         return !hf_time_reached(
-            hf_time_add(charge->exists_until, hf_span_ms(NO_COUNTS_MS)), now);
+            hf_time_add(charge->exists_until, hf_duration_ms(NO_COUNTS_MS)),
+            now);
     if (keys == 0)
         return false;
     charge->exists_until = now;
@@ -181,7 +182,7 @@ void usage_expire(struct usage *usage)
         }
         recount_holds(usage, charge);
         hf_timers_set(&usage->timers, timer,
-                      hf_time_add(usage->context->now, hf_span_ms(LAG_MS)));
+                      hf_time_add(usage->context->now, hf_duration_ms(LAG_MS)));
     }
 }
 
@@ -214,7 +215,7 @@ static struct charge *extend_charge(struct usage *usage,
         charge->id = id;
         charge->account = account;
     }
-    charge->exists_until = hf_time_add(now, hf_span_ms(ms));
+    charge->exists_until = hf_time_add(now, hf_duration_ms(ms));
     hf_timers_set(&usage->timers, &charge->timer, charge->exists_until);
     return charge;
 }
@@ -374,8 +375,8 @@ static void update_job(struct usage *usage, struct usage_account *account,
         job->period_ends_at = hf_time_max(
             job->period_ends_at,
             hf_time_add(usage->context->now,
-                        hf_span_ms(hf_job_period_end_ms(run) -
-                                   usage->context->wall.ns / 1000000)));
+                        hf_duration_ms(hf_job_period_end_ms(run) -
+                                       usage->context->wall.ns / 1000000)));
     if (kind == HF_REQUEST_EXPECT || kind == HF_REQUEST_FORGET)
         job->is_expected = kind == HF_REQUEST_EXPECT &&
                            request->in.acquire.every_ms != HF_EXPECT_OFF;
@@ -450,7 +451,7 @@ static void add_holds(struct charge *session, int change, struct hf_time now)
         return;
     set_amount(session, USAGE_RECORDS,
                session->amounts[USAGE_RECORDS] + (uint64_t)change);
-    session->settled_at = hf_time_add(now, hf_span_ms(LAG_MS));
+    session->settled_at = hf_time_add(now, hf_duration_ms(LAG_MS));
 }
 
 /*

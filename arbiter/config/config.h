@@ -56,7 +56,7 @@ struct arbiter_options {
     struct hf_opt_number etcd_quota; /* MiB */
     struct hf_opt_number trail_days;
     struct hf_opt_number trail_size; /* MiB */
-    struct hf_opt_span etcd_compact_every;
+    struct hf_opt_duration etcd_compact_every;
     /* The shard map, which assigns each lock key to one of several etcd
      * clusters. It comes from the settings "clusters" and "tiers". If those
      * settings are present, the member `store` equals stores[0]. */

@@ -53,7 +53,7 @@ static void check_backup(const struct daemon *daemon, struct hf_health *health)
                       age > SNAPSHOT_OLD_S ? HF_CHECK_WARNING : HF_CHECK_OK,
                       "see journalctl -u holdfast-snapshot there",
                       "the last backup left this server %s ago",
-                      hf_duration_print(hf_span_ms(age * 1000)).text);
+                      hf_duration_print(hf_duration_ms(age * 1000)).text);
 }
 
 /* The checks "snapshot" and "backup". A backup needs a snapshot, so it is
@@ -73,7 +73,7 @@ static void check_snapshot(const struct daemon *daemon,
                       age > SNAPSHOT_OLD_S ? HF_CHECK_WARNING : HF_CHECK_OK,
                       "see journalctl -u holdfast-snapshot there",
                       "this server's last snapshot of etcd is %s old",
-                      hf_duration_print(hf_span_ms(age * 1000)).text);
+                      hf_duration_print(hf_duration_ms(age * 1000)).text);
     if (saved && age <= SNAPSHOT_OLD_S)
         check_backup(daemon, health);
 }

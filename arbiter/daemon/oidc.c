@@ -16,15 +16,15 @@
 #include "arbiter/log/log.h"
 #include "base/launch.h"
 
-#define FETCH_EVERY hf_span_ms(5 * 60000)
-#define FETCH_AFTER_FAILURE hf_span_ms(60000)
+#define FETCH_EVERY hf_duration_ms(5 * 60000)
+#define FETCH_AFTER_FAILURE hf_duration_ms(60000)
 /* The minimum time between two fetches. A token with an unknown signing key
  * triggers an early fetch, but never sooner than this. */
-#define FETCH_PAUSE hf_span_ms(10000)
+#define FETCH_PAUSE hf_duration_ms(10000)
 /* Fetched keys expire after this time. Otherwise an attacker who blocks our
  * access to the issuer could keep a withdrawn key valid. */
-#define KEYS_LIFETIME hf_span_ms(60 * 60000)
-#define CHILD_POLL_EVERY hf_span_ms(50)
+#define KEYS_LIFETIME hf_duration_ms(60 * 60000)
+#define CHILD_POLL_EVERY hf_duration_ms(50)
 enum { TEXT_MAX = 512 * 1024 };
 
 /* ---- keys ---------------------------------------------------------------- */

@@ -12,7 +12,7 @@
 
 /* A connection has this long to be established. The next one follows at once.
  */
-#define ROUND_EVERY hf_span_ms(2000)
+#define ROUND_EVERY hf_duration_ms(2000)
 /* An arbiter is down after this many rounds in a row without a connection. The
  * first rounds after our start only look up the names. */
 enum { MISSED_MAX = 3 };

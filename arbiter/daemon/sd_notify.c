@@ -11,7 +11,7 @@
 
 /* Return the interval between watchdog keep-alives, which is half of
  * WATCHDOG_USEC, or 0 if the watchdog is off. */
-static struct hf_span alive_every(void)
+static struct hf_duration alive_every(void)
 {
     const char *pid = getenv("WATCHDOG_PID");
     const char *us = getenv("WATCHDOG_USEC");
@@ -19,8 +19,8 @@ static struct hf_span alive_every(void)
 
     if (limit <= 0 || limit > INT64_MAX / 1000 ||
         (pid && strtol(pid, NULL, 10) != (long)getpid()))
-        return hf_span_ms(0);
-    return (struct hf_span){limit * 500};
+        return hf_duration_ms(0);
+    return (struct hf_duration){limit * 500};
 }
 
 /* Connect to the socket that NOTIFY_SOCKET names. Returns the descriptor, or

@@ -9,7 +9,7 @@ struct arbiter_notify {
     int fd; /* -1 if there is no NOTIFY_SOCKET */
     /* The interval between watchdog keep-alives, or 0 if the watchdog is
      * off. */
-    struct hf_span alive_every;
+    struct hf_duration alive_every;
     struct hf_time alive_at;
 };
 

@@ -29,13 +29,13 @@
 enum { FILES_RESERVE = 64 };
 /* The longest time that a graceful shutdown waits for clients to read their
  * last answers. */
-#define DRAIN_LIMIT hf_span_ms(5000)
+#define DRAIN_LIMIT hf_duration_ms(5000)
 /* The certificate files are checked for changes every TLS_CHECK_EVERY. A
  * failure to load them is logged only after it has lasted for TLS_SETTLE_LIMIT,
  * because a certificate and its key are replaced one after the other and may
  * briefly not match. */
-#define TLS_CHECK_EVERY hf_span_ms(1000)
-#define TLS_SETTLE_LIMIT hf_span_ms(5000)
+#define TLS_CHECK_EVERY hf_duration_ms(1000)
+#define TLS_SETTLE_LIMIT hf_duration_ms(5000)
 
 /* ---- start --------------------------------------------------------------- */
 
@@ -364,9 +364,9 @@ static int run_loop(struct daemon *daemon, int signals,
             hf_time_min(wake_at, arbiter_notify_alive(notify, now_of(daemon)));
         wake_at = hf_time_min(wake_at, give_up);
         if (hf_server_is_drained(daemon->server))
-            wake_at = hf_time_min(wake_at,
-                                  hf_time_add(now_of(daemon), hf_span_ms(10)));
-        wait = hf_span_to_timespec(hf_time_since(wake_at, now_of(daemon)));
+            wake_at = hf_time_min(
+                wake_at, hf_time_add(now_of(daemon), hf_duration_ms(10)));
+        wait = hf_duration_to_timespec(hf_time_since(wake_at, now_of(daemon)));
         if (ppoll(ready, 3 + daemon->store_count, &wait, NULL) < 0 &&
             errno != EINTR)
             return EXIT_FAILURE;

@@ -274,7 +274,7 @@ static enum hf_err open_cluster(struct hf_sys *sys,
         .key = options->etcd_key,
         .user = options->etcd_user,
         .password_file = options->etcd_password_file,
-        .compact_every = options->etcd_compact_every.span,
+        .compact_every = options->etcd_compact_every.duration,
         .quota_bytes = options->etcd_quota.number * 1024 * 1024,
         .allow_unsafe = options->is_unsafe_allowed,
     };

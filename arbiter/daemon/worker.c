@@ -11,7 +11,7 @@
 
 /* How long `stop` waits for the thread, which may be blocked on a disk that
  * does not respond. */
-#define STOP_LIMIT hf_span_ms(3000)
+#define STOP_LIMIT hf_duration_ms(3000)
 
 struct thread_worker {
     struct arbiter_worker worker; /* must be first */
@@ -52,8 +52,8 @@ static void resume(struct arbiter_worker *worker)
 static bool stop(struct arbiter_worker *worker)
 {
     struct thread_worker *own = (struct thread_worker *)worker;
-    struct timespec until = hf_span_to_timespec(
-        (struct hf_span){own->sys.wall(&own->sys).ns + STOP_LIMIT.ns});
+    struct timespec until = hf_duration_to_timespec(
+        (struct hf_duration){own->sys.wall(&own->sys).ns + STOP_LIMIT.ns});
 
     own->is_stopping = true;
     (void)sem_post(&own->go);

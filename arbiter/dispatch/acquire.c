@@ -18,19 +18,19 @@
 
 /* The length of the first long poll. It is short, so that the client soon
  * learns from the 202 who holds the key. */
-#define FIRST_POLL hf_span_ms(500)
+#define FIRST_POLL hf_duration_ms(500)
 /* How long a wait is kept for a client that has yet to send its next long poll,
  * or to reconnect. */
-#define RECONNECT_LIMIT hf_span_ms(2000)
+#define RECONNECT_LIMIT hf_duration_ms(2000)
 /*
  * If a client's next long poll is late but its connection is still open, we
  * keep its wait for a third of the session's TTL. If the TTL is unknown, we
  * keep the wait for this time instead.
  */
-#define LATE_POLL_LIMIT hf_span_ms(10000)
+#define LATE_POLL_LIMIT hf_duration_ms(10000)
 /* How long a wait is kept after we have told its client to try the other
  * arbiters. */
-#define FAILOVER_LIMIT hf_span_ms(8000)
+#define FAILOVER_LIMIT hf_duration_ms(8000)
 /*
  * When our store is slow, we "send a waiter away": we tell it to try other
  * arbiters. If the waiter comes back, we let it stay, and do not send it away
@@ -43,7 +43,7 @@
  * time. So before we send the waiter away a second time, the other arbiters
  * must have forgotten it. They then send it away again, and it returns to us.
  */
-#define STAY_TIME hf_span_ms(9000)
+#define STAY_TIME hf_duration_ms(9000)
 
 /* Return the key of an ACQUIRE in dispatcher->acquires: a hash of its grant id,
  * lock key and identity. All polls of one wait have the same hash. The result
@@ -63,10 +63,11 @@ static uint64_t acquire_hash_of(const struct dispatcher *dispatcher,
 }
 
 static void set_timer(struct dispatcher *dispatcher,
-                      struct pending_request *pending, struct hf_span span)
+                      struct pending_request *pending,
+                      struct hf_duration duration)
 {
     hf_timers_set(&dispatcher->timers, &pending->timer,
-                  hf_time_add(dispatcher->context->now, span));
+                  hf_time_add(dispatcher->context->now, duration));
 }
 
 static void fail_for_memory(struct dispatcher *dispatcher,
@@ -142,11 +143,12 @@ static void pack_waiter(struct pending_request *pending)
 }
 
 static void begin_poll(struct dispatcher *dispatcher,
-                       struct pending_request *pending, struct hf_span span)
+                       struct pending_request *pending,
+                       struct hf_duration duration)
 {
     struct arbiter_platform *platform = dispatcher->context->platform;
 
-    set_timer(dispatcher, pending, span);
+    set_timer(dispatcher, pending, duration);
     platform->ops->mark_long_poll(platform, pending->exchange,
                                   dispatcher->context->now);
 }
@@ -212,10 +214,10 @@ static bool may_poll_late(const struct dispatcher *dispatcher,
                           const struct pending_request *pending)
 {
     struct arbiter_platform *platform = dispatcher->context->platform;
-    struct hf_span silence =
+    struct hf_duration silence =
         hf_time_since(dispatcher->context->now, pending->last_poll_at);
-    struct hf_span limit =
-        pending->ttl_ms ? hf_span_ms(pending->ttl_ms / 3) : LATE_POLL_LIMIT;
+    struct hf_duration limit =
+        pending->ttl_ms ? hf_duration_ms(pending->ttl_ms / 3) : LATE_POLL_LIMIT;
 
     return platform->ops->is_connection_open(platform,
                                              pending->last_poll_connection) &&
@@ -363,7 +365,7 @@ static void resume_acquire(struct dispatcher *dispatcher,
     if (pending->was_sent_away)
         let_stay(dispatcher, pending);
     if (!send_away(dispatcher, pending))
-        begin_poll(dispatcher, pending, hf_wire_poll_span(pending->ttl_ms));
+        begin_poll(dispatcher, pending, hf_wire_poll_duration(pending->ttl_ms));
     pack_waiter(pending);
 }
 

@@ -18,7 +18,7 @@
 
 /* How often the token of a pod is verified again on the same connection. An
  * expired token may therefore be accepted for this much longer. */
-#define POD_CHECK_EVERY hf_span_ms(10000)
+#define POD_CHECK_EVERY hf_duration_ms(10000)
 
 enum { NAMES_BYTES_MAX = 512 * 1024 };
 

@@ -33,7 +33,7 @@ enum { BACKLOG = 4096, ACCEPT_MAX = 64, FIRST_INHERITED_FD = 3 };
 
 /* How long to stop accepting when the server is full and no connection can be
  * closed to make room. */
-#define ACCEPT_PAUSE hf_span_ms(100)
+#define ACCEPT_PAUSE hf_duration_ms(100)
 
 union address {
     struct sockaddr any;
@@ -390,7 +390,7 @@ static void identify_peer(struct hf_conn *conn, const union address *address)
 
 /* When the server is full, it may close a connection that has spent longer than
  * this on sending its request. */
-#define SLOW_REQUEST hf_span_ms(1000)
+#define SLOW_REQUEST hf_duration_ms(1000)
 /* make_room examines at most this many connections in the state RECEIVING, to
  * find one for which is_suspect is true. */
 enum { SILENT_SEARCHED = 128 };

@@ -12,7 +12,7 @@ enum { PIECES_USUAL = 8 };
 /* When a handshake has been queued for this long, the newest is served first.
  * Otherwise a lasting overload would make the queue grow until each client is
  * served just as it gives up. */
-#define LONG_QUEUE hf_span_ms(5000)
+#define LONG_QUEUE hf_duration_ms(5000)
 
 bool hf_conn_is_slow(const struct hf_conn *conn)
 {

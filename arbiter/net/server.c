@@ -28,7 +28,7 @@
 enum { EVENTS_MAX = 128, TURN_POLLS = 16, STEP_NS = 10000 };
 
 /* How long a client may take to close the connection after the last answer. */
-#define ENDING_LIMIT hf_span_ms(2000)
+#define ENDING_LIMIT hf_duration_ms(2000)
 
 void hf_server_options_init(struct hf_server_options *options)
 {
@@ -41,11 +41,11 @@ void hf_server_options_init(struct hf_server_options *options)
         .unsent_bytes_max = HF_OUT_MAX,
         /* This allows for a TLS handshake on a slow link. It is longer than our
          * clients wait for an answer. */
-        .request_limit = hf_span_ms(30000),
+        .request_limit = hf_duration_ms(30000),
         /* This is longer than the interval between renewals, so that a lock
          * holder keeps its connection. */
-        .idle_limit = hf_span_ms(120000),
-        .send_limit = hf_span_ms(15000),
+        .idle_limit = hf_duration_ms(120000),
+        .send_limit = hf_duration_ms(15000),
     };
 }
 
@@ -110,8 +110,8 @@ void hf_server_count(const struct hf_server *server,
 
 /* ---- time --------------------------------------------------------------- */
 
-static struct hf_span limit_of(const struct hf_server *server,
-                               enum hf_conn_state state)
+static struct hf_duration limit_of(const struct hf_server *server,
+                                   enum hf_conn_state state)
 {
     switch (state) {
     case HF_CONN_RECEIVING:
@@ -127,7 +127,7 @@ static struct hf_span limit_of(const struct hf_server *server,
     case HF_CONN_STATES:
         break;
     }
-    return HF_SPAN_FOREVER;
+    return HF_DURATION_FOREVER;
 }
 
 /* Return when the oldest connection in this state times out. */

@@ -47,9 +47,10 @@ struct hf_server_options {
      * the server closes the connection whose client has read nothing for
      * longest. */
     size_t unsent_bytes_max;
-    struct hf_span request_limit; /* for the handshake and a whole request */
-    struct hf_span idle_limit;    /* for the pause between two requests */
-    struct hf_span send_limit;    /* for a client that reads no output */
+    struct hf_duration
+        request_limit;             /* for the handshake and a whole request */
+    struct hf_duration idle_limit; /* for the pause between two requests */
+    struct hf_duration send_limit; /* for a client that reads no output */
 };
 
 /* Set all options to their defaults. server.c gives the reasons for them. */

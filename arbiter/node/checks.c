@@ -26,12 +26,12 @@ enum {
 };
 
 /* Print the time from `start` to `end` in whole seconds, but at least 0. */
-static struct hf_duration_text print_span(struct hf_time start,
-                                          struct hf_time end)
+static struct hf_duration_text print_duration(struct hf_time start,
+                                              struct hf_time end)
 {
     int64_t seconds = hf_time_since(end, start).ns / 1000000000;
 
-    return hf_duration_print(hf_span_ms(seconds > 0 ? seconds * 1000 : 0));
+    return hf_duration_print(hf_duration_ms(seconds > 0 ? seconds * 1000 : 0));
 }
 
 /* ---- can locks be granted? ----------------------------------------------- */
@@ -53,8 +53,8 @@ static void report_seal(const struct shard *shard, struct hf_time now,
             "arbiter join) are over, and prints the time left. Otherwise etcd "
             "has lost data: see \"Restore\" in operations.md",
             "%s; noticed %s ago, and the known leases end in %s", why,
-            print_span(report->checks.sealed_at, now).text,
-            print_span(now, *shard_traits(shard)->lost_leases_end).text);
+            print_duration(report->checks.sealed_at, now).text,
+            print_duration(now, *shard_traits(shard)->lost_leases_end).text);
     else if (!report->epoch)
         hf_health_add(health, "seal", cluster, HF_CHECK_CRITICAL,
                       "see \"Restore\" or \"Set up\" in operations.md", "%s",
@@ -104,7 +104,8 @@ static void check_store(const struct arbiter_node *node,
 
 static bool is_older(struct hf_time time, int64_t seconds, struct hf_time now)
 {
-    return hf_time_reached(hf_time_add(time, hf_span_ms(seconds * 1000)), now);
+    return hf_time_reached(hf_time_add(time, hf_duration_ms(seconds * 1000)),
+                           now);
 }
 
 static void check_move(const struct shard *shard, struct hf_time now,
@@ -121,7 +122,7 @@ static void check_move(const struct shard *shard, struct hf_time now,
             "run lockctl cluster move on a server with the new map, and end "
             "the job that it waits for",
             "a move has been unfinished for %s, and its keys are not granted",
-            print_span(report->moving_since, now).text);
+            print_duration(report->moving_since, now).text);
     else if (report->has_map)
         hf_health_add(health, "move", shard->config.name, HF_CHECK_OK, "",
                       "no keys are moving");
@@ -241,15 +242,15 @@ static void check_trail(const struct shard *shard, struct hf_time now,
 {
     const struct trail_health *trail = trail_health(shard->trail);
     bool is_late = hf_time_reached(
-        hf_time_add(trail->whole_at, hf_span_ms(TRAIL_LATE_S * 1000)), now);
+        hf_time_add(trail->whole_at, hf_duration_ms(TRAIL_LATE_S * 1000)), now);
 
-    hf_health_add(health, "trail", shard->config.name,
-                  trail->trouble.code || is_late ? HF_CHECK_WARNING
-                                                 : HF_CHECK_OK,
-                  "locks are safe; see the log and the disk of that arbiter",
-                  "the history %shas %" PRIu64 " MiB, and is %s behind",
-                  trail->trouble.code ? "cannot be written, " : "",
-                  trail->bytes >> 20, print_span(trail->whole_at, now).text);
+    hf_health_add(
+        health, "trail", shard->config.name,
+        trail->trouble.code || is_late ? HF_CHECK_WARNING : HF_CHECK_OK,
+        "locks are safe; see the log and the disk of that arbiter",
+        "the history %shas %" PRIu64 " MiB, and is %s behind",
+        trail->trouble.code ? "cannot be written, " : "", trail->bytes >> 20,
+        print_duration(trail->whole_at, now).text);
 }
 
 /* Could a job fail without an alert? */
@@ -289,7 +290,7 @@ static void check_notifier(const struct arbiter_node *node,
 {
     const struct notifier_report *report = policy_notifier(node->policy);
     bool is_silent = hf_time_reached(
-        hf_time_add(report->at, hf_span_ms(NOTIFIER_SILENT_S * 1000)),
+        hf_time_add(report->at, hf_duration_ms(NOTIFIER_SILENT_S * 1000)),
         node->context.now);
 
     if (report->undelivered[0])
@@ -321,7 +322,7 @@ static void check_audit(const struct arbiter_node *node,
                                                              : HF_CHECK_OK,
             "locks are safe; see systemctl status holdfast-audit there",
             "the copy of the history has not been confirmed for %s%s%s",
-            print_span(report->complete_at, now).text, *cause ? ": " : "",
+            print_duration(report->complete_at, now).text, *cause ? ": " : "",
             cause);
 }
 
@@ -344,7 +345,7 @@ static void check_archive(const struct arbiter_node *node,
                 : HF_CHECK_OK,
             "locks are safe; see systemctl status holdfast-archive.timer there",
             "this server has not archived the history for %s",
-            print_span(report->complete_at, now).text);
+            print_duration(report->complete_at, now).text);
 }
 
 static void add_etcd_servers(const struct shard *shard,

@@ -27,18 +27,18 @@
 #include "arbiter/policy/announce.h"
 #include "core/record.h"
 
-#define ROUND_EVERY hf_span_ms(1000)
+#define ROUND_EVERY hf_duration_ms(1000)
 /* The policy may be outdated if the last successful round began this long ago.
  */
-#define FRESH_LIMIT hf_span_ms(3000)
+#define FRESH_LIMIT hf_duration_ms(3000)
 /* How long a request may stay in the queue of admission control while the
  * policy is being read from the store. This is less than QUEUE_LIMIT in
  * admission.c, because a request that has been queued for QUEUE_LIMIT is
  * refused. */
-#define AWAIT_LIMIT hf_span_ms(4000)
+#define AWAIT_LIMIT hf_duration_ms(4000)
 /* If a "policy apply" has written its stamp, but after this time has still not
  * written its policy, we assume that its arbiter has died. */
-#define STAMP_LIMIT hf_span_ms(20000)
+#define STAMP_LIMIT hf_duration_ms(20000)
 
 enum { POLICY_PATH_SIZE = 32 };
 /* A value of head_hash that makes the next round read everything. */
@@ -1173,7 +1173,7 @@ static void note_copier(struct copier_report *report, const char *sink,
         return;
     report->at = now;
     if (in->was_complete)
-        report->complete_at.ns = now.ns - hf_span_ms(in->behind_ms).ns;
+        report->complete_at.ns = now.ns - hf_duration_ms(in->behind_ms).ns;
     memcpy(report->trouble, in->trouble, sizeof(report->trouble));
 }
 

@@ -25,7 +25,7 @@
  * disagree. The host's record cannot give a shorter time, because the store
  * need not have a record of every certificate. */
 #define KEEP_OWN_CA_MS (INT64_C(86400000) * (HF_HOST_DAYS_MAX + 30))
-#define SAVE_RETRY_AFTER hf_span_ms(60000)
+#define SAVE_RETRY_AFTER hf_duration_ms(60000)
 
 enum {
     LOG_PATH_SIZE = 64,

@@ -10,7 +10,7 @@
 
 static int64_t hour_of(struct hf_time now)
 {
-    return now.ns / hf_span_ms(3600000).ns;
+    return now.ns / hf_duration_ms(3600000).ns;
 }
 
 /* The hash key is not secret. A client that chooses colliding keys can only

@@ -36,7 +36,7 @@ void counters_add_answer(struct counters *counters, enum hf_request_kind kind,
 }
 
 void counters_add_time(struct counters *counters, enum hf_request_kind kind,
-                       struct hf_span took)
+                       struct hf_duration took)
 {
     size_t i = 0;
 

@@ -43,7 +43,7 @@ void counters_add_answer(struct counters *counters, enum hf_request_kind kind,
                          int status);
 /* Add a response time to the histogram. */
 void counters_add_time(struct counters *counters, enum hf_request_kind kind,
-                       struct hf_span took);
+                       struct hf_duration took);
 /* Count the outcome of an ACQUIRE: how its wait ended, and which key was
  * granted. */
 void counters_add_acquire(struct counters *counters,

@@ -88,7 +88,8 @@ static void count_and_log(struct replier *replier,
 {
     struct hf_sys *sys = replier->context->platform->sys;
     enum hf_request_kind kind = hf_wire_kind(exchange->request);
-    struct hf_span took = hf_time_since(sys->steady(sys), exchange->asked_at);
+    struct hf_duration took =
+        hf_time_since(sys->steady(sys), exchange->asked_at);
     char detail[HF_KEY_SIZE + HF_IDENTITY_SIZE + 64] = "";
     struct hf_error ignored;
     char name[COUNTER_NAME_SIZE];

@@ -286,7 +286,7 @@ enum hf_err members_await(enum hf_err (*step)(void *context,
         printf("waiting for %s\n", what);
     (void)fflush(stdout);
     hf_sys_init_real(&sys);
-    until = hf_time_add(sys.steady(&sys), hf_span_ms(1000LL * seconds));
+    until = hf_time_add(sys.steady(&sys), hf_duration_ms(1000LL * seconds));
     while (err == HF_ERR_UNAVAILABLE &&
            !hf_time_reached(until, sys.steady(&sys))) {
         (void)poll(NULL, 0, 1000);

@@ -4,9 +4,9 @@
 
 #include <stdlib.h>
 
-#define POLL_EVERY hf_span_ms(2000)
+#define POLL_EVERY hf_duration_ms(2000)
 /* A shorter outage, such as an election, cannot make a host seem silent. */
-#define OUTAGE hf_span_ms(60000)
+#define OUTAGE hf_duration_ms(60000)
 
 /* A store that is full answers the poll, but takes no list from a host. */
 static bool is_serving(const struct job_poll *poll, struct hf_service *service)
@@ -20,16 +20,16 @@ static bool is_serving(const struct job_poll *poll, struct hf_service *service)
 
 /* Return how long the store has served, which is never 0. A time without polls
  * is an outage too, because this arbiter was suspended then. */
-static struct hf_span update_service_time(struct job_poll *poll,
-                                          struct hf_service *service,
-                                          struct hf_time now)
+static struct hf_duration update_service_time(struct job_poll *poll,
+                                              struct hf_service *service,
+                                              struct hf_time now)
 {
     if (!poll->problems.now_ms ||
         hf_time_since(now, poll->served_at).ns >= OUTAGE.ns)
         poll->serving_since = now;
     if (is_serving(poll, service))
         poll->served_at = now;
-    return hf_span_max(hf_time_since(now, poll->serving_since), POLL_EVERY);
+    return hf_duration_max(hf_time_since(now, poll->serving_since), POLL_EVERY);
 }
 
 void job_poll_tick(struct job_poll *poll, struct hf_service *service,

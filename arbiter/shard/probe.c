@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROUND_EVERY hf_span_ms(2000)
+#define ROUND_EVERY hf_duration_ms(2000)
 /* A store that has not answered for this long counts as unreachable. */
-#define UNREACHABLE_AFTER hf_span_ms(5000)
+#define UNREACHABLE_AFTER hf_duration_ms(5000)
 /* A store that needs this long for one answer counts as slow. A grant needs up
  * to four answers from the store. */
-#define SLOW_ANSWER hf_span_ms(2500)
+#define SLOW_ANSWER hf_duration_ms(2500)
 
 struct probe {
     const struct arbiter_context *context;
@@ -135,11 +135,13 @@ static void record_map(struct probe *probe, const struct hf_map_record *record)
     probe->report.is_settled = !mismatch.code && hf_map_is_empty(&record->next);
 }
 
-/* Has the current request been waiting for its answer for at least `span`? */
-static bool is_unanswered_for(const struct probe *probe, struct hf_span span)
+/* Has the current request been waiting for its answer for at least `duration`?
+ */
+static bool is_unanswered_for(const struct probe *probe,
+                              struct hf_duration duration)
 {
     return probe->is_submitted &&
-           hf_time_reached(hf_time_add(probe->submitted_at, span),
+           hf_time_reached(hf_time_add(probe->submitted_at, duration),
                            probe->context->now);
 }
 

@@ -12,11 +12,11 @@ enum { OPS_MAX = 1000000 };
 /* How long etcd may be unreachable before clients are sent to other arbiters.
  * This leaves time for a leader election, and for switching to another
  * member. */
-#define CONTACT_LIMIT hf_span_ms(3000)
-#define ANSWER_LIMIT hf_span_ms(10000)
+#define CONTACT_LIMIT hf_duration_ms(3000)
+#define ANSWER_LIMIT hf_duration_ms(10000)
 /* A renewal may wait as long as a call to etcd can take, because even a late
  * answer can keep a job from being killed. */
-#define RENEW_LIMIT hf_span_ms(30000)
+#define RENEW_LIMIT hf_duration_ms(30000)
 
 void shard_label(const struct hf_map_config *config, char to[SHARD_LABEL_SIZE])
 {

@@ -16,13 +16,13 @@
 
 /* The writer commits this often, or sooner if a query is waiting for recent
  * changes. */
-#define COMMIT_EVERY hf_span_ms(1000)
+#define COMMIT_EVERY hf_duration_ms(1000)
 /* How often the loop checks on the threads while queries are waiting. */
-#define QUERY_POLL_EVERY hf_span_ms(20)
+#define QUERY_POLL_EVERY hf_duration_ms(20)
 /* How long a query waits for the writer to catch up. */
-#define WAIT_LIMIT hf_span_ms(5000)
+#define WAIT_LIMIT hf_duration_ms(5000)
 /* A query that has no answer after this time fails. */
-#define READ_LIMIT hf_span_ms(15000)
+#define READ_LIMIT hf_duration_ms(15000)
 
 enum { DAY_MS = 86400000, MIB = 1024 * 1024 };
 
@@ -76,9 +76,9 @@ static bool is_current(const struct trail *trail,
 }
 
 static bool has_waited(const struct trail *trail, struct hf_time since,
-                       struct hf_span span)
+                       struct hf_duration duration)
 {
-    return hf_time_reached(hf_time_add(since, span), trail->context->now);
+    return hf_time_reached(hf_time_add(since, duration), trail->context->now);
 }
 
 /*

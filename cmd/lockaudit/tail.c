@@ -32,8 +32,8 @@ enum { PAUSE_MS = 1000, PAUSE_MAX_MS = 30000 };
 /* With --from-policy all servers copy, so each pauses longer. Before one
  * records a gap, the others get GAP_DELAY to fill it. */
 enum { SHARED_PAUSE_MS = 5000 };
-#define GAP_DELAY hf_span_ms(35000)
-#define MAP_EVERY hf_span_ms(60000)
+#define GAP_DELAY hf_duration_ms(35000)
+#define MAP_EVERY hf_duration_ms(60000)
 
 /* The state of copying for one etcd cluster. */
 struct progress {
@@ -265,11 +265,11 @@ static void allow_for_skew(struct hf_follow *batch, struct progress *progress,
                 "lockaudit: the clocks of this machine and the arbiter differ "
                 "by %" PRId64 " s, so the copied times are marked as "
                 "uncertain; set both clocks right\n",
-                hf_sum_ns(skew_ms, 500) / 1000);
+                hf_add_saturated(skew_ms, 500) / 1000);
     progress->is_skewed = is_skewed;
     for (size_t i = 0; is_skewed && i < batch->count; i++)
         hf_audit_row_widen(&batch->rows[i],
-                           hf_sum_ns(skew_ms, HF_AUDIT_SKEW_MS));
+                           hf_add_saturated(skew_ms, HF_AUDIT_SKEW_MS));
 }
 
 /*
@@ -515,7 +515,7 @@ static struct progress *wait_for_next_cluster(struct tail *tail)
     for (size_t i = 1; i < tail->count; i++)
         if (tail->per_cluster[i].at.ns < progress->at.ns)
             progress = &tail->per_cluster[i];
-    ms = hf_span_to_ms_up(hf_time_since(progress->at, now_of(tail)));
+    ms = hf_duration_to_ms_up(hf_time_since(progress->at, now_of(tail)));
     if (ms > 0)
         (void)poll(NULL, 0, (int)ms);
     return progress;
@@ -544,10 +544,11 @@ static enum hf_err copy_next(struct tail *tail, struct hf_error *error)
      * little time for the other clusters.
      */
     if (err && tail->count > 1)
-        pause_ms += 2 * hf_span_to_ms_up(hf_time_since(now_of(tail), began));
+        pause_ms +=
+            2 * hf_duration_to_ms_up(hf_time_since(now_of(tail), began));
     progress->at = hf_time_add(
         now_of(tail),
-        hf_span_ms(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS));
+        hf_duration_ms(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS));
     if (err == HF_ERR_USAGE || err == HF_ERR_DENIED || err == HF_ERR_DAMAGED ||
         err == HF_ERR_CONFIG)
         return err;
@@ -564,8 +565,8 @@ static void describe_progress(const struct tail *tail, struct hf_copier_in *to)
     memcpy(to->sink, tail->audit->policy.audit, sizeof(to->sink));
     for (size_t i = 0; i < tail->count; i++) {
         const struct progress *progress = &tail->per_cluster[i];
-        int64_t ms =
-            hf_span_to_ms_up(hf_time_since(now_of(tail), progress->whole_at));
+        int64_t ms = hf_duration_to_ms_up(
+            hf_time_since(now_of(tail), progress->whole_at));
 
         to->was_complete &= progress->was_whole;
         if (ms > to->behind_ms)

@@ -79,7 +79,7 @@ struct phrase words_of_gap(const struct hf_audit_span *gap)
      * period contains the whole gap. */
     struct hf_local_time_text since = hf_local_time_print(gap->since_ms);
     struct hf_local_time_text until =
-        hf_local_time_print(hf_sum_ns(gap->until_ms, 999));
+        hf_local_time_print(hf_add_saturated(gap->until_ms, 999));
 
     if (gap->gap == HF_GAP_OTHER_CLUSTER)
         return words_of("another cluster lacks the history of that time; if "

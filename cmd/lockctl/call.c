@@ -19,7 +19,7 @@
 
 /* In quiet mode, as during shell completion, we wait at most this long for a
  * locked SQLite file, so that the user's typing is not held up. */
-#define QUIET_LOCK_LIMIT hf_span_ms(500)
+#define QUIET_LOCK_LIMIT hf_duration_ms(500)
 
 /* Prints the store's notices about damage that it has found and repaired. */
 static void print_store_notices(struct lockctl *ctl)
@@ -42,7 +42,7 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
         .keeps_order = true,
         /* A dry run must fail wherever the real command would. */
         .is_strict = ctl->options.is_dry_run,
-        .lock_limit = ctl->is_quiet ? QUIET_LOCK_LIMIT : hf_span_ms(0),
+        .lock_limit = ctl->is_quiet ? QUIET_LOCK_LIMIT : hf_duration_ms(0),
     };
     enum hf_err err;
 
@@ -168,7 +168,7 @@ enum hf_err lockctl_ask_briefly(struct lockctl *ctl, struct hf_request *request,
         return error->code;
     hf_call_begin(sys, ctl->transport, request);
     if (!hf_call_wait(sys, ctl->transport, request,
-                      hf_time_add(sys->steady(sys), hf_span_ms(500)))) {
+                      hf_time_add(sys->steady(sys), hf_duration_ms(500)))) {
         hf_call_cancel(sys, ctl->transport, request);
         err = hf_error_set(error, HF_ERR_UNAVAILABLE, "no answer in time");
     } else if (request->answer == HF_ANSWER_FAILED) {

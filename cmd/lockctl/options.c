@@ -193,7 +193,7 @@ static const struct hf_opt init_options[] = {
 };
 
 static const struct hf_opt snapshot_options[] = {
-    OPT(ready_wait, SPAN, .names = "wait", .letters = "w", .argument = "TIME",
+    OPT(ready_wait, DURATION, .names = "wait", .letters = "w", .argument = "TIME",
         .summary = "Wait up to TIME for the cluster to be ready.",
         .help = "If no snapshot can be taken, as just after the start of a "
                 "server, keep trying for up to TIME.")
@@ -277,11 +277,11 @@ static const struct hf_opt drill_options[] = {
         .most = 1024, .offer = HF_OFFER_FILE,
         .summary = "Write the report to FILE, and print only errors.",
         .help = "Write the report to FILE, and print only errors.")
-    OPT(max_time, SPAN, .names = "max-time", .argument = "TIME",
+    OPT(max_time, DURATION, .names = "max-time", .argument = "TIME",
         .help = "Fail if rebuilding the cluster and waiting for the old "
                 "leases to expire takes longer than TIME; the default is "
                 "15m.")
-    OPT(max_age, SPAN, .names = "max-age", .argument = "TIME",
+    OPT(max_age, DURATION, .names = "max-age", .argument = "TIME",
         .help = "Fail if the snapshot is older than TIME. Without "
                 "--snapshot, the default is 2h.")
     HF_OPT_END,
@@ -310,7 +310,7 @@ static const struct hf_opt join_token_options[] = {
         .most = HF_JOIN_USES_MAX,
         .summary = "Let N hosts enroll (default: 1).",
         .help = "How many hosts may enroll with the token; the default is 1.")
-    OPT(max_age, SPAN, .names = "ttl", .argument = "TIME",
+    OPT(max_age, DURATION, .names = "ttl", .argument = "TIME",
         .summary = "Let the token expire after TIME (default: 24h).",
         .help = "How long the token is valid, up to 365d; the default is 24h.")
     OPT(replaces, FLAG, .names = "replace",

@@ -22,9 +22,9 @@ struct lockctl_options {
     const char *report;
     const char *identity; /* a file with a private key of age */
     const char *stamps;
-    struct hf_opt_span ready_wait;
-    struct hf_opt_span max_time;
-    struct hf_opt_span max_age;
+    struct hf_opt_duration ready_wait;
+    struct hf_opt_duration max_time;
+    struct hf_opt_duration max_age;
     const char *why;
     bool is_json;
     bool is_html;

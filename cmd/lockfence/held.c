@@ -60,7 +60,7 @@ static int answer_from_state(const struct lockfence_run *run,
     if (memcmp(boot, state->boot_id, sizeof(boot)) != 0 ||
         is_of_other_grant(state))
         return NOT_HELD;
-    needed_until = hf_time_add(now, run->options->held.margin.span);
+    needed_until = hf_time_add(now, run->options->held.margin.duration);
     return hf_time_reached(state->deadline, needed_until) ? NOT_HELD : HELD;
 }
 

@@ -44,7 +44,7 @@ static const struct hf_opt file_status_rows[] = {
 };
 
 static const struct hf_opt held_rows[] = {
-    OPT(held.margin, SPAN, .letters = "m", .names = "margin",
+    OPT(held.margin, DURATION, .letters = "m", .names = "margin",
         .argument = "TIME",
         .summary = "Ask whether the lease lasts for another TIME.",
         .help = "Ask whether the lease will still be valid after TIME; give "

@@ -33,7 +33,7 @@ struct lockfence_options {
     } filter;
 
     struct {
-        struct hf_opt_span margin;
+        struct hf_opt_duration margin;
     } held;
 
     struct {

@@ -53,9 +53,9 @@ enum { STOPS = 32, BUDGET_MS = 5000, PATIENCE_MS = 200 };
 
 struct test {
     const struct lockfence_run *run;
-    int dev_null;              /* /dev/null */
-    struct hf_buf contents;    /* what the verify command printed last */
-    struct hf_span write_time; /* how long the last successful write took */
+    int dev_null;                  /* /dev/null */
+    struct hf_buf contents;        /* what the verify command printed last */
+    struct hf_duration write_time; /* how long the last successful write took */
     unsigned int writes;
     unsigned int stopped; /* writers that were stopped halfway */
     /* How often the next holder had to wait for a stopped writer. */
@@ -338,9 +338,9 @@ static enum hf_err expect_written(struct test *test,
  * if it had already finished.
  */
 static pid_t start_and_stop(struct test *test, const struct holder *holder,
-                            struct hf_span delay)
+                            struct hf_duration delay)
 {
-    const struct timespec time = hf_span_to_timespec(delay);
+    const struct timespec time = hf_duration_to_timespec(delay);
     pid_t writer =
         start_command(test, test->run->options->pause.write, &holder->variables,
                       AS_GRANTED, test->dev_null);
@@ -361,7 +361,7 @@ static pid_t start_and_stop(struct test *test, const struct holder *holder,
  */
 static pid_t start_waker(const struct test *test, pid_t writer)
 {
-    int64_t ms = PATIENCE_MS + 4 * hf_span_to_ms_up(test->write_time);
+    int64_t ms = PATIENCE_MS + 4 * hf_duration_to_ms_up(test->write_time);
     pid_t waker = fork_or_exit();
 
     if (waker == 0) {
@@ -385,7 +385,7 @@ struct round {
      * If negative, the writer is not started until `moment`, as if it had been
      * stopped before its first step.
      */
-    struct hf_span delay;
+    struct hf_duration delay;
     struct holder first;
     struct holder next;
     pid_t writer; /* the first writer, if it is stopped */
@@ -511,7 +511,8 @@ static enum hf_err stop_halfway(struct test *test, enum moment moment,
                                 bool *has_hole)
 {
     struct hf_sys *sys = test->run->sys;
-    struct hf_time end = hf_time_add(sys->steady(sys), hf_span_ms(BUDGET_MS));
+    struct hf_time end =
+        hf_time_add(sys->steady(sys), hf_duration_ms(BUDGET_MS));
     enum hf_err err = HF_ERR_OK;
 
     test->stopped = 0;

@@ -59,23 +59,24 @@ static void add_command(const struct lockrun_options *options,
 static void add_class(const struct lockrun_options *options,
                       const struct hf_class *class, struct hf_buf *out)
 {
-    struct hf_span ttl = limits_ttl(options, class);
-    struct hf_span grace = options->grace.is_given
-                               ? options->grace.span
-                               : hf_deadline_default_grace(ttl);
+    struct hf_duration ttl = limits_ttl(options, class);
+    struct hf_duration grace = options->grace.is_given
+                                   ? options->grace.duration
+                                   : hf_deadline_default_grace(ttl);
 
     (void)hf_buf_printf(out, "class    %s\n", class->name);
-    (void)hf_buf_printf(out, "ttl      %s, renewed every %s, grace %s\n",
-                        hf_duration_print(ttl).text,
-                        hf_duration_print((struct hf_span){ttl.ns / 3}).text,
-                        hf_duration_print(grace).text);
+    (void)hf_buf_printf(
+        out, "ttl      %s, renewed every %s, grace %s\n",
+        hf_duration_print(ttl).text,
+        hf_duration_print((struct hf_duration){ttl.ns / 3}).text,
+        hf_duration_print(grace).text);
 }
 
-static void add_span(const char *name, struct hf_span span, const char *more,
-                     struct hf_buf *out)
+static void add_span(const char *name, struct hf_duration duration,
+                     const char *more, struct hf_buf *out)
 {
-    (void)hf_buf_printf(out, "%s %s%s\n", name, hf_duration_print(span).text,
-                        more);
+    (void)hf_buf_printf(out, "%s %s%s\n", name,
+                        hf_duration_print(duration).text, more);
 }
 
 /* Appends the lock mode and the exit status for a busy key, unless they are the
@@ -96,14 +97,14 @@ static void add_mode(const struct lockrun_options *options, struct hf_buf *out)
 static void add_times(const struct lockrun_options *options,
                       const struct hf_class *class, struct hf_buf *out)
 {
-    struct hf_span wait = hf_span_ms(class->wait_default_ms);
+    struct hf_duration wait = hf_duration_ms(class->wait_default_ms);
     const char *origin = ", set by the class";
 
-    if (options->wait.is_given && options->wait.span.ns != INT64_MAX) {
-        wait = options->wait.span;
+    if (options->wait.is_given && options->wait.duration.ns != INT64_MAX) {
+        wait = options->wait.duration;
         origin = "";
     } else if (options->wait.is_given || options->restarts) {
-        wait = hf_span_ms(class->wait_max_ms);
+        wait = hf_duration_ms(class->wait_max_ms);
         origin = ", the maximum of the class";
     }
     if (options->is_try || wait.ns == 0)
@@ -111,9 +112,9 @@ static void add_times(const struct lockrun_options *options,
     else
         add_span("wait    ", wait, origin, out);
     if (options->max_run.is_given)
-        add_span("max-run ", options->max_run.span, "", out);
+        add_span("max-run ", options->max_run.duration, "", out);
     else if (class->hold_max_ms > 0)
-        add_span("max-run ", hf_span_ms(class->hold_max_ms),
+        add_span("max-run ", hf_duration_ms(class->hold_max_ms),
                  ", set by the class", out);
 }
 

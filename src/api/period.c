@@ -38,7 +38,7 @@ int64_t hf_period_longest_ms(int64_t period_ms)
 enum hf_err hf_period_parse(const char *text, int64_t *period_ms,
                             struct hf_error *error)
 {
-    struct hf_span span;
+    struct hf_duration duration;
 
     for (size_t i = 0; i < NAMES; i++) {
         if (strcmp(text, names[i].name) == 0) {
@@ -46,20 +46,21 @@ enum hf_err hf_period_parse(const char *text, int64_t *period_ms,
             return HF_ERR_OK;
         }
     }
-    if (hf_duration_parse(text, &span, error) ||
-        !divides_day(hf_span_to_ms_up(span)))
+    if (hf_duration_parse(text, &duration, error) ||
+        !divides_day(hf_duration_to_ms_up(duration)))
         return hf_error_set(error, HF_ERR_USAGE,
                             "\"%.64s\" is not a period; use minute, hour, day, "
                             "week, month, a time that divides a day (such as "
                             "15m or 6h), or off",
                             text);
-    *period_ms = hf_span_to_ms_up(span);
+    *period_ms = hf_duration_to_ms_up(duration);
     return HF_ERR_OK;
 }
 
 struct hf_duration_text hf_period_print(int64_t period_ms)
 {
-    struct hf_duration_text printed = hf_duration_print(hf_span_ms(period_ms));
+    struct hf_duration_text printed =
+        hf_duration_print(hf_duration_ms(period_ms));
 
     for (size_t i = 0; i < NAMES; i++) {
         if (period_ms == names[i].ms)

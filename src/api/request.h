@@ -698,7 +698,7 @@ struct hf_renew_in {
     struct hf_time block_until;
     /* For a remote transport: the TTL of the lease, or 0 if it is not known.
      * Not on the wire. */
-    struct hf_span ttl;
+    struct hf_duration ttl;
 };
 struct hf_renew_out {
     int64_t ttl_ms;
@@ -1044,7 +1044,7 @@ struct hf_jobs_in {
     uint32_t limit;
     /* Set by an arbiter's own poll: how long the store has served without an
      * outage; see core/cron/review.h. Not on the wire. */
-    struct hf_span served_for;
+    struct hf_duration served_for;
     /* Without an arbiter: the jobs of this machine's crontabs, of any number
      * and with their since_ms, or NULL. Not on the wire. */
     const struct hf_cron_list *crontabs;

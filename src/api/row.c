@@ -270,7 +270,8 @@ static bool is_change_of_store(const struct hf_audit_row *row)
 bool hf_audit_row_is_unconfirmed(const struct hf_audit_row *row)
 {
     return is_change_of_store(row) && row->earliest_ms &&
-           row->seen_ms > hf_sum_ns(row->earliest_ms, HF_AUDIT_CONFIRM_MS);
+           row->seen_ms >
+               hf_add_saturated(row->earliest_ms, HF_AUDIT_CONFIRM_MS);
 }
 
 int64_t hf_audit_row_latest_ms(const struct hf_audit_row *row)
@@ -291,15 +292,17 @@ int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row)
 
 void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms)
 {
-    int64_t earliest_ms = hf_sum_ns(hf_audit_row_reached_ms(row), -error_ms);
-    int64_t latest_ms = hf_sum_ns(hf_audit_row_latest_ms(row), error_ms);
+    int64_t earliest_ms =
+        hf_add_saturated(hf_audit_row_reached_ms(row), -error_ms);
+    int64_t latest_ms = hf_add_saturated(hf_audit_row_latest_ms(row), error_ms);
 
     if (row->kind == HF_ROW_CHECKPOINT) {
         row->time_ms = MAX(earliest_ms, 1);
     } else if (hf_audit_row_is_gap(row)) {
         row->time_ms = row->seen_ms = latest_ms;
         if (row->earliest_ms)
-            row->earliest_ms = MAX(hf_sum_ns(row->earliest_ms, -error_ms), 1);
+            row->earliest_ms =
+                MAX(hf_add_saturated(row->earliest_ms, -error_ms), 1);
     } else if (is_change_of_store(row)) {
         /* If time_ms equals seen_ms, keep them equal, because that means that
          * the time of the change is unknown. */

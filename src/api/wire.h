@@ -24,9 +24,9 @@ enum { HF_WIRE_REQUEST_MAX = 64 * 1024, HF_WIRE_ANSWER_MAX = 1024 * 1024 };
  * the other has gone. `ttl_ms` is the TTL of the waiter's session, or 0 if that
  * is not known.
  */
-static inline struct hf_span hf_wire_poll_span(int64_t ttl_ms)
+static inline struct hf_duration hf_wire_poll_duration(int64_t ttl_ms)
 {
-    return hf_span_ms(ttl_ms > 0 && ttl_ms < 180000 ? ttl_ms / 6 : 30000);
+    return hf_duration_ms(ttl_ms > 0 && ttl_ms < 180000 ? ttl_ms / 6 : 30000);
 }
 
 /* ---- for clients -------------------------------------------------------- */

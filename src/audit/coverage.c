@@ -276,8 +276,10 @@ int64_t hf_coverage_steps_since(const struct hf_coverage *coverage,
     for (size_t i = coverage->break_count; i-- > 0;) {
         const struct hf_coverage_break *item = &coverage->breaks[i];
 
-        if (item->is_clock && hf_sum_ns(item->until_ms, sum_ms) >= time_ms)
-            sum_ms = hf_sum_ns(sum_ms, llabs(MAX(item->step_ms, -INT64_MAX)));
+        if (item->is_clock &&
+            hf_add_saturated(item->until_ms, sum_ms) >= time_ms)
+            sum_ms =
+                hf_add_saturated(sum_ms, llabs(MAX(item->step_ms, -INT64_MAX)));
     }
     return sum_ms;
 }

@@ -54,7 +54,8 @@ static int64_t missing_ms_of(const struct answer *answer)
 
     if (out->is_current)
         return out->missing_ms;
-    return hf_sum_ns(out->missing_ms, MAX(out->now_ms - out->whole_ms, 1));
+    return hf_add_saturated(out->missing_ms,
+                            MAX(out->now_ms - out->whole_ms, 1));
 }
 
 static bool has_right_clock(const struct answer *answer)

@@ -36,7 +36,7 @@ _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
  * revision must be recent: etcd may have compacted whatever is older than five
  * minutes.
  */
-#define CHECKPOINT_EVERY hf_span_ms(120000)
+#define CHECKPOINT_EVERY hf_duration_ms(120000)
 
 static struct hf_time now_of(const struct hf_follow *follow)
 {

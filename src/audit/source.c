@@ -686,15 +686,16 @@ enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error)
     for (;;) {
         int64_t stepped_ms = hf_coverage_steps_since(
             &spans->coverage, asked.first_ms - source->skew_ms);
-        int64_t margin_ms = hf_sum_ns(stepped_ms, HF_AUDIT_SKEW_MS);
+        int64_t margin_ms = hf_add_saturated(stepped_ms, HF_AUDIT_SKEW_MS);
 
         if (stepped_ms <= source->stepped_ms)
             return HF_ERR_OK;
         source->stepped_ms = stepped_ms;
         source->skew_ms = 0;
         hf_spans_clear(spans);
-        spans->window.first_ms = MAX(hf_sum_ns(asked.first_ms, -margin_ms), 0);
-        spans->window.last_ms = hf_sum_ns(asked.last_ms, margin_ms);
+        spans->window.first_ms =
+            MAX(hf_add_saturated(asked.first_ms, -margin_ms), 0);
+        spans->window.last_ms = hf_add_saturated(asked.last_ms, margin_ms);
         if (read_once(source, error))
             return error->code;
     }

@@ -140,9 +140,9 @@ static void add_uncertain_times(struct hf_spans *spans,
         add_late_gap(spans, ended);
     if (run->is_end_reported && !hf_run_is_unconfirmed(run, HF_RUN_GRANTED) &&
         !hf_run_is_unconfirmed(run, HF_RUN_ENDED) &&
-        hf_sum_ns(ended_ms, HF_AUDIT_SKEW_MS) < run->who.since_wall_ms)
-        add_gap_span(spans, HF_GAP_CLOCK, hf_sum_ns(ended_ms, -ran_ms),
-                     hf_sum_ns(run->who.since_wall_ms, ran_ms));
+        hf_add_saturated(ended_ms, HF_AUDIT_SKEW_MS) < run->who.since_wall_ms)
+        add_gap_span(spans, HF_GAP_CLOCK, hf_add_saturated(ended_ms, -ran_ms),
+                     hf_add_saturated(run->who.since_wall_ms, ran_ms));
 }
 
 static void add_wait_span(struct hf_spans *spans,

@@ -133,7 +133,7 @@ static enum verdict read_part(const char **at, bool is_first, size_t *next_unit,
     return RIGHT;
 }
 
-enum hf_err hf_duration_parse(const char *text, struct hf_span *span,
+enum hf_err hf_duration_parse(const char *text, struct hf_duration *duration,
                               struct hf_error *error)
 {
     const char *at = text;
@@ -153,20 +153,21 @@ enum hf_err hf_duration_parse(const char *text, struct hf_span *span,
                             "\"%.64s\" is not a duration: use for example 90, "
                             "1.5s, 500ms, 1h30m, 2h or 1d",
                             text);
-    span->ns = sum;
+    duration->ns = sum;
     return HF_ERR_OK;
 }
 
-struct hf_duration_text hf_duration_print(struct hf_span span)
+struct hf_duration_text hf_duration_print(struct hf_duration duration)
 {
     struct hf_duration_text out = {"forever"};
-    uint64_t rest = span.ns < 0 ? -(uint64_t)span.ns : (uint64_t)span.ns;
+    uint64_t rest =
+        duration.ns < 0 ? -(uint64_t)duration.ns : (uint64_t)duration.ns;
     size_t used = 0;
     uint64_t fraction;
 
-    if (span.ns == INT64_MAX)
+    if (duration.ns == INT64_MAX)
         return out;
-    if (span.ns < 0)
+    if (duration.ns < 0)
         out.text[used++] = '-';
     out.text[used] = '\0';
     if (rest > 0 && rest < (uint64_t)NS_PER_S && rest % 1000000 == 0) {
@@ -182,7 +183,7 @@ struct hf_duration_text hf_duration_print(struct hf_span span)
             used += (size_t)snprintf(out.text + used, sizeof(out.text) - used,
                                      "%" PRIu64 "%s", whole, units[i].name);
     }
-    if (rest == 0 && used > (span.ns < 0 ? 1 : 0))
+    if (rest == 0 && used > (duration.ns < 0 ? 1 : 0))
         return out;
     used += (size_t)snprintf(out.text + used, sizeof(out.text) - used,
                              "%" PRIu64, rest / (uint64_t)NS_PER_S);

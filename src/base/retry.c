@@ -5,7 +5,7 @@
 enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
 
 /* The longest pause that a service can ask for. */
-#define RETRY_AFTER_MAX hf_span_ms(4000)
+#define RETRY_AFTER_MAX hf_duration_ms(4000)
 /* How many attempts at least must fit into the timeout of a request. */
 enum { ATTEMPTS_MIN = 3, RENEWAL_ATTEMPTS_MIN = 8 };
 
@@ -18,7 +18,7 @@ static int64_t random_below(int64_t limit, uint64_t *random)
     return (int64_t)(*random >> 33) % limit;
 }
 
-struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random)
+struct hf_duration hf_retry_backoff(size_t rounds, uint64_t *random)
 {
     int64_t ms = BACKOFF_FIRST_MS;
 
@@ -26,7 +26,7 @@ struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random)
         ms *= 2;
     if (ms > BACKOFF_MOST_MS)
         ms = BACKOFF_MOST_MS;
-    return hf_span_ms(ms - random_below(ms / 2, random));
+    return hf_duration_ms(ms - random_below(ms / 2, random));
 }
 
 void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
@@ -85,14 +85,14 @@ static size_t pick_slot(const struct hf_retry *retry)
 
 /* Return the longest delay between attempts that lets the request reach every
  * address before it times out. */
-static struct hf_span longest_delay(const struct hf_retry *retry)
+static struct hf_duration longest_delay(const struct hf_retry *retry)
 {
     size_t attempts =
         retry->plan.is_renewal ? RENEWAL_ATTEMPTS_MIN : ATTEMPTS_MIN;
 
     if (attempts < retry->endpoints->count)
         attempts = retry->endpoints->count;
-    return (struct hf_span){retry->plan.timeout.ns / (int64_t)attempts};
+    return (struct hf_duration){retry->plan.timeout.ns / (int64_t)attempts};
 }
 
 /*
@@ -102,16 +102,16 @@ static struct hf_span longest_delay(const struct hf_retry *retry)
 static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
 {
     const struct hf_retry_plan *plan = &retry->plan;
-    struct hf_span delay = plan->hedge_after;
-    struct hf_span share = {plan->timeout.ns / HF_RETRY_SLOTS};
+    struct hf_duration delay = plan->hedge_after;
+    struct hf_duration share = {plan->timeout.ns / HF_RETRY_SLOTS};
 
-    if (delay.ns == HF_SPAN_FOREVER.ns)
+    if (delay.ns == HF_DURATION_FOREVER.ns)
         return HF_TIME_NEVER;
     delay.ns -= delay.ns / 1000 * random_below(250, &retry->endpoints->random);
     delay.ns *= count_silent(retry);
-    delay = hf_span_min(delay, longest_delay(retry));
+    delay = hf_duration_min(delay, longest_delay(retry));
     if (retry->sent >= retry->endpoints->count)
-        delay = hf_span_max(delay, share);
+        delay = hf_duration_max(delay, share);
     if (retry->sent > 1)
         return hf_time_add(now, delay);
     return hf_time_add(hf_time_add(now, plan->poll), delay);
@@ -155,16 +155,16 @@ void hf_retry_progressed(struct hf_retry *retry, struct hf_time at)
 }
 
 void hf_retry_failed(struct hf_retry *retry, size_t slot,
-                     struct hf_span retry_after, struct hf_time now)
+                     struct hf_duration retry_after, struct hf_time now)
 {
     struct hf_endpoints *endpoints = retry->endpoints;
-    struct hf_span pause;
+    struct hf_duration pause;
     struct hf_time last;
 
     retry->attempts[slot].is_open = false;
     retry->silent_since = HF_TIME_NEVER;
     retry->failed_at = hf_time_min(retry->failed_at, now);
-    retry_after = hf_span_min(retry_after, RETRY_AFTER_MAX);
+    retry_after = hf_duration_min(retry_after, RETRY_AFTER_MAX);
     retry->quiet_until =
         hf_time_max(retry->quiet_until, hf_time_add(now, retry_after));
     if (retry->sent % endpoints->count) {

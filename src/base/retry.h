@@ -44,23 +44,23 @@ struct hf_retry_plan {
      * Give up when `wait` + `timeout` has passed since the request began.
      * `timeout` must be finite.
      */
-    struct hf_span timeout;
+    struct hf_duration timeout;
     /*
      * For this long after the first failure, keep beginning new rounds. A round
      * is one attempt at each address. If this and `wait` are both 0, no new
      * round begins once all attempts have failed.
      */
-    struct hf_span retry_for;
+    struct hf_duration retry_for;
     /* If an attempt has had no answer for this long, begin another attempt in
      * parallel. The delay is shorter if `timeout` requires that.
-     * HF_SPAN_FOREVER allows only one attempt at a time. */
-    struct hf_span hedge_after;
+     * HF_DURATION_FOREVER allows only one attempt at a time. */
+    struct hf_duration hedge_after;
     /* Fit more attempts into `timeout`, because a lock depends on it. */
     bool is_renewal;
     /* Keep trying for at least this long, whatever happens. */
-    struct hf_span wait;
+    struct hf_duration wait;
     /* For a long poll: how long a healthy service may delay its answer. */
-    struct hf_span poll;
+    struct hf_duration poll;
 };
 
 /* The state of one request. Callers may read it, but must not change it. */
@@ -117,7 +117,7 @@ void hf_retry_progressed(struct hf_retry *retry, struct hf_time at);
  * the service has asked for, or 0.
  */
 void hf_retry_failed(struct hf_retry *retry, size_t slot,
-                     struct hf_span retry_after, struct hf_time now);
+                     struct hf_duration retry_after, struct hf_time now);
 
 /*
  * Report that the attempt in `slot` was answered, which ends the request. The
@@ -130,6 +130,6 @@ void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now);
  * ms up to 2 s, and a random part of up to half is subtracted. Advances
  * *random.
  */
-struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random);
+struct hf_duration hf_retry_backoff(size_t rounds, uint64_t *random);
 
 #endif

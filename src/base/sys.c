@@ -122,8 +122,8 @@ void hf_sys_count_suspension(struct hf_sys *sys)
 void hf_sys_poll(struct hf_sys *sys, struct pollfd *fds, size_t count,
                  struct hf_time at)
 {
-    struct itimerspec timer = {
-        .it_value = hf_span_to_timespec(hf_time_since(at, sys->steady(sys)))};
+    struct itimerspec timer = {.it_value = hf_duration_to_timespec(
+                                   hf_time_since(at, sys->steady(sys)))};
     bool has_limit = at.ns != INT64_MAX;
     struct pollfd all[8] = {{.fd = -1, .events = POLLIN}};
 
@@ -457,7 +457,7 @@ static void alarm_disarm(const struct alarm_state *former)
 }
 
 static int real_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                     struct hf_span limit)
+                     struct hf_duration limit)
 {
     int result = real_try_lock(sys, fd, mode);
     struct alarm_state former;
@@ -477,7 +477,7 @@ static int real_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
     if (limit.ns == INT64_MAX)
         return (int)result_or_errno(
             TEMP_FAILURE_RETRY(flock(fd, operation(mode))));
-    deadline = hf_sum_ns(read_clock(CLOCK_MONOTONIC), limit.ns);
+    deadline = hf_add_saturated(read_clock(CLOCK_MONOTONIC), limit.ns);
     alarm_arm(&former, limit.ns);
     do {
         result = (int)result_or_errno(flock(fd, operation(mode)));

@@ -79,7 +79,7 @@ struct hf_sys {
      * meantime, it fires right afterwards. Only for the main thread.
      */
     int (*lock)(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                struct hf_span limit);
+                struct hf_duration limit);
     int (*unlock)(struct hf_sys *sys, int fd);
 
     /* `steady` keeps running while the machine is suspended. */

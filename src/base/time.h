@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Times in three types, so that they cannot be mixed up: a time on the steady
- * clock, a time on the wall clock, and a span. Nothing here reads a clock; that
- * is base/sys.h. All are signed 64-bit nanoseconds, which is 292 years in each
- * direction. Sums saturate, so that "forever" stays forever.
+ * clock, a time on the wall clock, and a duration. Nothing here reads a clock;
+ * that is base/sys.h. All are signed 64-bit nanoseconds, which is 292 years in
+ * each direction. Sums saturate, so that "forever" stays forever.
  */
 #ifndef HF_BASE_TIME_H
 #define HF_BASE_TIME_H
@@ -29,18 +29,18 @@ struct hf_wall {
     int64_t ns;
 };
 
-struct hf_span {
+struct hf_duration {
     int64_t ns;
 };
 
 #define HF_TIME_NEVER ((struct hf_time){INT64_MAX})
-#define HF_SPAN_FOREVER ((struct hf_span){INT64_MAX})
+#define HF_DURATION_FOREVER ((struct hf_duration){INT64_MAX})
 
 /*
  * Return a + b, saturating instead of overflowing. INT64_MAX stands for
  * infinity, so any sum with it is INT64_MAX.
  */
-static inline int64_t hf_sum_ns(int64_t a, int64_t b)
+static inline int64_t hf_add_saturated(int64_t a, int64_t b)
 {
     int64_t sum;
 
@@ -51,23 +51,24 @@ static inline int64_t hf_sum_ns(int64_t a, int64_t b)
     return sum;
 }
 
-/* Return the time `s` after `t`. The sum saturates as in hf_sum_ns. */
-static inline struct hf_time hf_time_add(struct hf_time t, struct hf_span s)
+/* Return the time `s` after `t`. The sum saturates as in hf_add_saturated. */
+static inline struct hf_time hf_time_add(struct hf_time t, struct hf_duration s)
 {
-    return (struct hf_time){hf_sum_ns(t.ns, s.ns)};
+    return (struct hf_time){hf_add_saturated(t.ns, s.ns)};
 }
 
 /* Return the time `s` before `t`. `s` must be finite. */
-static inline struct hf_time hf_time_sub(struct hf_time t, struct hf_span s)
+static inline struct hf_time hf_time_sub(struct hf_time t, struct hf_duration s)
 {
-    return (struct hf_time){hf_sum_ns(t.ns, -s.ns)};
+    return (struct hf_time){hf_add_saturated(t.ns, -s.ns)};
 }
 
 /* Return the time from `b` to `a`, which is negative if `a` is earlier. */
-static inline struct hf_span hf_time_since(struct hf_time a, struct hf_time b)
+static inline struct hf_duration hf_time_since(struct hf_time a,
+                                               struct hf_time b)
 {
-    return (struct hf_span){a.ns == INT64_MAX ? INT64_MAX
-                                              : hf_sum_ns(a.ns, -b.ns)};
+    return (struct hf_duration){
+        a.ns == INT64_MAX ? INT64_MAX : hf_add_saturated(a.ns, -b.ns)};
 }
 
 /* Return whether `now` is at or after `t`. */
@@ -88,20 +89,22 @@ static inline struct hf_time hf_time_max(struct hf_time a, struct hf_time b)
     return a.ns > b.ns ? a : b;
 }
 
-/* Return the shorter of two spans. */
-static inline struct hf_span hf_span_min(struct hf_span a, struct hf_span b)
+/* Return the shorter of two durations. */
+static inline struct hf_duration hf_duration_min(struct hf_duration a,
+                                                 struct hf_duration b)
 {
     return a.ns < b.ns ? a : b;
 }
 
-/* Return the longer of two spans. */
-static inline struct hf_span hf_span_max(struct hf_span a, struct hf_span b)
+/* Return the longer of two durations. */
+static inline struct hf_duration hf_duration_max(struct hf_duration a,
+                                                 struct hf_duration b)
 {
     return a.ns > b.ns ? a : b;
 }
 
-/* Convert a span for a system call. A negative span becomes 0. */
-static inline struct timespec hf_span_to_timespec(struct hf_span s)
+/* Convert a duration for a system call. A negative duration becomes 0. */
+static inline struct timespec hf_duration_to_timespec(struct hf_duration s)
 {
     int64_t ns = s.ns < 0 ? 0 : s.ns;
 
@@ -109,20 +112,21 @@ static inline struct timespec hf_span_to_timespec(struct hf_span s)
                              .tv_nsec = ns % 1000000000};
 }
 
-/* Return a span of `ms` milliseconds. */
-static inline struct hf_span hf_span_ms(int64_t ms)
+/* Return a duration of `ms` milliseconds. */
+static inline struct hf_duration hf_duration_ms(int64_t ms)
 {
     int64_t ns;
 
     if (__builtin_mul_overflow(ms, INT64_C(1000000), &ns))
-        return ms > 0 ? HF_SPAN_FOREVER : (struct hf_span){INT64_MIN};
-    return (struct hf_span){ns};
+        return ms > 0 ? HF_DURATION_FOREVER : (struct hf_duration){INT64_MIN};
+    return (struct hf_duration){ns};
 }
 
 /*
- * Convert a span to milliseconds, rounding up so that a wait never ends early.
+ * Convert a duration to milliseconds, rounding up so that a wait never ends
+ * early.
  */
-static inline int64_t hf_span_to_ms_up(struct hf_span s)
+static inline int64_t hf_duration_to_ms_up(struct hf_duration s)
 {
     if (s.ns == INT64_MAX)
         return INT64_MAX;

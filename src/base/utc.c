@@ -75,5 +75,5 @@ struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
 
 struct hf_utc_text hf_utc_print_ms(int64_t wall_ms, unsigned int digits)
 {
-    return hf_utc_print((struct hf_wall){hf_span_ms(wall_ms).ns}, digits);
+    return hf_utc_print((struct hf_wall){hf_duration_ms(wall_ms).ns}, digits);
 }

@@ -9,7 +9,7 @@
 
 struct hf_utc_text hf_date_print(int64_t wall_ms)
 {
-    struct hf_wall wall = {hf_span_ms(wall_ms).ns};
+    struct hf_wall wall = {hf_duration_ms(wall_ms).ns};
     time_t seconds = (time_t)(wall.ns / 1000000000);
     struct hf_utc_text out;
     struct tm local;
@@ -17,7 +17,7 @@ struct hf_utc_text hf_date_print(int64_t wall_ms)
     size_t at;
 
     minutes = localtime_r(&seconds, &local) ? local.tm_gmtoff / 60 : 0;
-    wall.ns = hf_sum_ns(wall.ns, hf_span_ms(minutes * 60000).ns);
+    wall.ns = hf_add_saturated(wall.ns, hf_duration_ms(minutes * 60000).ns);
     out = hf_utc_print(wall, 0);
     at = strcspn(out.text, "Z");
     if (minutes)

@@ -14,7 +14,7 @@
  *     struct lockrun_options {
  *         bool is_verbose;
  *         const char *key;
- *         struct hf_opt_span wait;
+ *         struct hf_opt_duration wait;
  *     };
  *     #define OPT(member, kind, ...) \
  *         HF_OPT(struct lockrun_options, member, kind, __VA_ARGS__)
@@ -26,7 +26,7 @@
  * and options.def contains, formatted by hand:
  *
  *     HF_OPT_HEADING("Waiting")
- *     OPT(wait, SPAN, .letters = "w", .names = "wait timeout",
+ *     OPT(wait, DURATION, .letters = "w", .names = "wait timeout",
  *         .argument = "TIME", .summary = "Wait up to TIME for the key.",
  *         .help = "Wait for the key, but no longer than TIME.")
  *     HF_OPT_COMMON
@@ -59,14 +59,14 @@
  * type of the struct member that receives it. */
 enum hf_opt_kind {
     HF_OPT_KIND_END,
-    HF_OPT_KIND_HEADING, /* `names` is the heading of the rows below */
-    HF_OPT_KIND_FLAG,    /* bool: set to true */
-    HF_OPT_KIND_CHOICE,  /* int: set to `value`; rows may share a member */
-    HF_OPT_KIND_TEXT,    /* const char *: points into argv */
-    HF_OPT_KIND_SPAN,    /* struct hf_opt_span: least to most, in ns */
-    HF_OPT_KIND_NUMBER,  /* struct hf_opt_number: least to most */
-    HF_OPT_KIND_WORD,    /* struct hf_opt_word: one of `words` */
-    HF_OPT_KIND_PAIR,    /* struct hf_opt_pairs: NAME=VALUE, can be repeated */
+    HF_OPT_KIND_HEADING,  /* `names` is the heading of the rows below */
+    HF_OPT_KIND_FLAG,     /* bool: set to true */
+    HF_OPT_KIND_CHOICE,   /* int: set to `value`; rows may share a member */
+    HF_OPT_KIND_TEXT,     /* const char *: points into argv */
+    HF_OPT_KIND_DURATION, /* struct hf_opt_duration: least to most, in ns */
+    HF_OPT_KIND_NUMBER,   /* struct hf_opt_number: least to most */
+    HF_OPT_KIND_WORD,     /* struct hf_opt_word: one of `words` */
+    HF_OPT_KIND_PAIR,     /* struct hf_opt_pairs: NAME=VALUE, can be repeated */
     /* Stores nothing: using the option is an error, with the message `help`. */
     HF_OPT_KIND_REFUSED,
     HF_OPT_KIND_HELP,
@@ -75,9 +75,10 @@ enum hf_opt_kind {
     HF_OPT_KIND_DUMP
 };
 
-struct hf_opt_span {
+struct hf_opt_duration {
     bool is_given;
-    struct hf_span span; /* HF_SPAN_FOREVER for the word "forever" */
+    struct hf_duration
+        duration; /* HF_DURATION_FOREVER for the word "forever" */
 };
 
 struct hf_opt_number {
@@ -124,12 +125,14 @@ struct hf_opt {
     size_t offset;                /* of the member that receives the value */
     enum hf_opt_kind member_kind; /* the kind that suits the member's type */
 
-    /* The minimum: a value for SPAN and NUMBER, a length in bytes for TEXT. */
+    /* The minimum: a value for DURATION and NUMBER, a length in bytes for TEXT.
+     */
     int64_t least;
-    /* The maximum, in the same unit. For SPAN and TEXT, 0 means no limit. */
+    /* The maximum, in the same unit. For DURATION and TEXT, 0 means no limit.
+     */
     int64_t most;
-    bool takes_forever; /* SPAN: also accepts the word "forever" */
-    bool takes_off;     /* SPAN: also accepts the word "off", which gives 0 */
+    bool takes_forever; /* DURATION: also accepts the word "forever" */
+    bool takes_off; /* DURATION: also accepts the word "off", which gives 0 */
     /* WORD: the accepted values, terminated by NULL. */
     const char *const *words;
     int value; /* CHOICE: the value to store */
@@ -150,8 +153,8 @@ struct hf_opt {
     _Generic((((type *)0)->member), bool                                       \
              : HF_OPT_KIND_FLAG, int                                           \
              : HF_OPT_KIND_CHOICE, const char *                                \
-             : HF_OPT_KIND_TEXT, struct hf_opt_span                            \
-             : HF_OPT_KIND_SPAN, struct hf_opt_number                          \
+             : HF_OPT_KIND_TEXT, struct hf_opt_duration                            \
+             : HF_OPT_KIND_DURATION, struct hf_opt_number                          \
              : HF_OPT_KIND_NUMBER, struct hf_opt_word                          \
              : HF_OPT_KIND_WORD, struct hf_opt_pairs                           \
              : HF_OPT_KIND_PAIR)

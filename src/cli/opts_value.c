@@ -48,41 +48,45 @@ static enum hf_err set_text(const struct hf_opt_match *match, const char *value,
     return HF_ERR_OK;
 }
 
-static enum hf_err set_span(const struct hf_opt_match *match, const char *value,
-                            struct hf_opt_span *member, struct hf_error *error)
+static enum hf_err set_duration(const struct hf_opt_match *match,
+                                const char *value,
+                                struct hf_opt_duration *member,
+                                struct hf_error *error)
 {
     const struct hf_opt *row = match->row;
     const char *or_forever = row->takes_forever ? ", or forever" : "";
-    struct hf_span span;
+    struct hf_duration duration;
     struct hf_error why;
 
     if (row->takes_forever && strcmp(value, "forever") == 0) {
-        *member = (struct hf_opt_span){true, HF_SPAN_FOREVER};
+        *member = (struct hf_opt_duration){true, HF_DURATION_FOREVER};
         return HF_ERR_OK;
     }
     if (row->takes_off && strcmp(value, "off") == 0) {
-        *member = (struct hf_opt_span){.is_given = true};
+        *member = (struct hf_opt_duration){.is_given = true};
         return HF_ERR_OK;
     }
-    if (hf_duration_parse(value, &span, &why))
+    if (hf_duration_parse(value, &duration, &why))
         return hf_opt_error(match, error, "%s%s", why.text, or_forever);
-    if (span.ns < row->least && row->least == 1)
+    if (duration.ns < row->least && row->least == 1)
         return hf_opt_error(match, error, "\"%.64s\" must be more than 0",
                             value);
-    if (row->most > 0 && span.ns > row->most && row->least <= 1)
+    if (row->most > 0 && duration.ns > row->most && row->least <= 1)
         return hf_opt_error(
             match, error, "\"%.64s\" is out of range: use at most %s%s", value,
-            hf_duration_print((struct hf_span){row->most}).text, or_forever);
-    if (row->most > 0 && (span.ns < row->least || span.ns > row->most))
+            hf_duration_print((struct hf_duration){row->most}).text,
+            or_forever);
+    if (row->most > 0 && (duration.ns < row->least || duration.ns > row->most))
         return hf_opt_error(
             match, error, "\"%.64s\" is out of range: use %s to %s%s", value,
-            hf_duration_print((struct hf_span){row->least}).text,
-            hf_duration_print((struct hf_span){row->most}).text, or_forever);
-    if (span.ns < row->least)
+            hf_duration_print((struct hf_duration){row->least}).text,
+            hf_duration_print((struct hf_duration){row->most}).text,
+            or_forever);
+    if (duration.ns < row->least)
         return hf_opt_error(
             match, error, "\"%.64s\" is too short: the minimum is %s", value,
-            hf_duration_print((struct hf_span){row->least}).text);
-    *member = (struct hf_opt_span){true, span};
+            hf_duration_print((struct hf_duration){row->least}).text);
+    *member = (struct hf_opt_duration){true, duration};
     return HF_ERR_OK;
 }
 
@@ -185,8 +189,8 @@ enum hf_err hf_opt_set(const struct hf_opt_match *match, const char *value,
         return HF_ERR_OK;
     case HF_OPT_KIND_TEXT:
         return set_text(match, value, member, error);
-    case HF_OPT_KIND_SPAN:
-        return set_span(match, value, member, error);
+    case HF_OPT_KIND_DURATION:
+        return set_duration(match, value, member, error);
     case HF_OPT_KIND_NUMBER:
         return set_number(match, value, member, error);
     case HF_OPT_KIND_WORD:

@@ -179,9 +179,9 @@ static enum hf_err resolve(struct written *written, time_t now,
     return HF_ERR_OK;
 }
 
-/* Parses "now", "90m ago" or "90m" as a time span before now. A bare number
+/* Parses "now", "90m ago" or "90m" as a duration before now. A bare number
  * such as 18 is refused, because the user probably meant 18:00. */
-static bool read_age(const char *text, struct hf_span *age)
+static bool read_age(const char *text, struct hf_duration *age)
 {
     size_t size = strcspn(text, " ");
     char number[32];
@@ -200,13 +200,14 @@ enum hf_err hf_time_range_parse(int64_t now_ms, const char *option,
                                 struct hf_error *error)
 {
     struct written written = {.days_ago = -1};
-    struct hf_span span;
+    struct hf_duration duration;
 
     tzset();
-    if (read_age(text, &span)) {
-        range->first_ms = range->last_ms = now_ms - span.ns / 1000000;
-    } else if (text[0] == '@' && !hf_duration_parse(text + 1, &span, NULL)) {
-        range->first_ms = span.ns / 1000000;
+    if (read_age(text, &duration)) {
+        range->first_ms = range->last_ms = now_ms - duration.ns / 1000000;
+    } else if (text[0] == '@' &&
+               !hf_duration_parse(text + 1, &duration, NULL)) {
+        range->first_ms = duration.ns / 1000000;
         range->last_ms = range->first_ms + (strchr(text, '.') ? 0 : 999);
     } else if (!read_written(text, &written)) {
         return hf_error_set(error, HF_ERR_USAGE,
@@ -231,14 +232,14 @@ enum hf_err hf_time_parse_future(const char *text, int64_t now_ms, int64_t *ms,
 {
     struct written written = {.days_ago = -1, .is_next = true};
     struct hf_time_range range = {0};
-    struct hf_span span;
+    struct hf_duration duration;
 
     tzset();
     /* A duration needs a unit. A bare 18 would mean seconds, but the user
      * probably meant 18:00. */
     if (text[strspn(text, "0123456789.")] &&
-        !hf_duration_parse(text, &span, NULL))
-        range.first_ms = now_ms + span.ns / 1000000;
+        !hf_duration_parse(text, &duration, NULL))
+        range.first_ms = now_ms + duration.ns / 1000000;
     else if (!read_written(text, &written) || !written.unit_ms)
         return hf_error_set(error, HF_ERR_USAGE,
                             "\"%.64s\" is not a time; write 2h, 18:30, or a "

@@ -9,7 +9,7 @@
 
 /* This is longer than any store takes to answer. The SQLite store waits up to
  * 10 s for other processes, and an etcd cluster as long for a new leader. */
-#define ANSWER_LIMIT hf_span_ms(30000)
+#define ANSWER_LIMIT hf_duration_ms(30000)
 
 void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
                    struct hf_request *request)

@@ -22,7 +22,7 @@ struct hf_open_options {
      * default. */
     const char *classes;
     /* How long to wait for the lock on a SQLite store. 0 means 10 s. */
-    struct hf_span lock_limit;
+    struct hf_duration lock_limit;
     bool read_only; /* never create or change anything in the store */
     bool is_strict; /* as in hf_sqlite_options */
     /* Begin at the first arbiter, whatever the setting store_order says. Each

@@ -242,10 +242,10 @@ void hf_send(struct hf_core *core, struct hf_op *op, struct hf_send *send)
 void hf_op_send(struct hf_op *op, struct hf_send *send)
 {
     struct hf_core *core = op->core;
-    struct hf_span limit = core->options.answer_limit;
+    struct hf_duration limit = core->options.answer_limit;
 
     if (op->request && op->request->kind == HF_REQUEST_RENEW)
-        limit = hf_span_max(limit, core->options.renew_limit);
+        limit = hf_duration_max(limit, core->options.renew_limit);
     send->store.by_operator =
         op->request && hf_request_row(op->request)->sender >= HF_SENDER_PERSON;
     hf_send(core, op, send);

@@ -36,11 +36,11 @@ struct hf_core_options {
     bool read_only;
     /* If the store has not answered a request after this time, the core cancels
      * it and treats its outcome as unknown. */
-    struct hf_span answer_limit;
+    struct hf_duration answer_limit;
     /* The time limit for the store requests of a renewal is the longer of this
      * value and answer_limit. A long limit does no harm for a renewal, because
      * the client has its own deadline, and asks another arbiter meanwhile. */
-    struct hf_span renew_limit;
+    struct hf_duration renew_limit;
     /* The maximum number of requests that may be in progress or waiting at one
      * time. Further requests are refused. */
     size_t ops_max;

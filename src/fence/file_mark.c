@@ -333,8 +333,8 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
             continue;
         if (fd < 0)
             return cannot_open(location, name, -fd, error);
-        result =
-            sys->lock(sys, fd, HF_LOCK_EXCLUSIVE, hf_span_ms(LOCK_LIMIT_MS));
+        result = sys->lock(sys, fd, HF_LOCK_EXCLUSIVE,
+                           hf_duration_ms(LOCK_LIMIT_MS));
         if (result == 0)
             result = still_has_name(location, sys, name, fd);
         if (result == 1) {

@@ -190,7 +190,7 @@ static enum hf_err resolve_lost_commit(struct hf_sys *sys, const char *dsn,
                                        struct hf_error *error)
 {
     struct hf_time until =
-        hf_time_add(sys->steady(sys), hf_span_ms(SETTLE_LIMIT_MS));
+        hf_time_add(sys->steady(sys), hf_duration_ms(SETTLE_LIMIT_MS));
     enum outcome outcome = query_outcome(dsn, identity);
 
     while (outcome == NOT_YET_KNOWN &&

@@ -28,7 +28,7 @@
 #include "lib/locks.h"
 
 /* How long the watchdog sleeps while no key is held. A grant wakes it. */
-#define IDLE_SPAN hf_span_ms(3600000)
+#define IDLE_DURATION hf_duration_ms(3600000)
 /*
  * The largest accepted `wait_ms`. It is above any limit that can be configured
  * for a class of locks, and small enough that adding it to a time cannot
@@ -206,7 +206,8 @@ static enum holdfast_status report_status(struct holdfast_session *session,
 static int64_t left_ms_of(struct holdfast_session *session,
                           const struct entry *entry)
 {
-    struct hf_span left = hf_time_since(entry->state.deadline, now_of(session));
+    struct hf_duration left =
+        hf_time_since(entry->state.deadline, now_of(session));
 
     return entry->stage == HOLDING && left.ns > 0 ? left.ns / 1000000 : 0;
 }
@@ -224,11 +225,12 @@ static void notify_program(struct holdfast_session *session)
  * overwrite a newer setting by another thread.
  */
 static void set_watchdog_timer(struct holdfast_session *session,
-                               struct hf_span in)
+                               struct hf_duration in)
 {
     /* Use at least one nanosecond, because zero would disarm the timer. */
     const struct itimerspec timer = {
-        .it_value = hf_span_to_timespec(hf_span_max(in, (struct hf_span){1}))};
+        .it_value = hf_duration_to_timespec(
+            hf_duration_max(in, (struct hf_duration){1}))};
 
     (void)timerfd_settime(session->watchdog_fd, 0, &timer, NULL);
 }
@@ -287,7 +289,7 @@ static void *watchdog(void *argument)
             continue;
         }
         set_watchdog_timer(session,
-                           entry ? hf_time_since(due, now) : IDLE_SPAN);
+                           entry ? hf_time_since(due, now) : IDLE_DURATION);
         pthread_mutex_unlock(&session->mutex);
         (void)poll(&timer, 1, -1);
         pthread_mutex_lock(&session->mutex);
@@ -382,7 +384,7 @@ static void *run_locks(void *argument)
             has_changed |= entry->lock && publish_state(session, entry);
         if (has_changed)
             notify_program(session);
-        set_watchdog_timer(session, hf_span_ms(0));
+        set_watchdog_timer(session, hf_duration_ms(0));
         pthread_mutex_unlock(&session->mutex);
 
         if (is_closing && hf_locks_is_idle(session->locks))
@@ -503,7 +505,7 @@ void holdfast_close(struct holdfast_session *session)
         begin_release(session, entry);
     session->is_closing = true;
     (void)eventfd_write(session->command_fd, 1);
-    set_watchdog_timer(session, hf_span_ms(0));
+    set_watchdog_timer(session, hf_duration_ms(0));
     pthread_mutex_unlock(&session->mutex);
     if (session->has_worker)
         pthread_join(session->worker, NULL);

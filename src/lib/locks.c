@@ -12,7 +12,7 @@
 #include "client/session/session.h"
 
 enum { LATE_LOSSES_MAX = 5 };
-#define RETRY_PAUSE hf_span_ms(1000)
+#define RETRY_PAUSE hf_duration_ms(1000)
 
 struct hf_lock {
     struct hf_lock *next;
@@ -62,7 +62,7 @@ static void begin_acquisition(struct hf_lock *lock)
 {
     struct hf_locks *locks = lock->locks;
     struct hf_time now = now_of(locks);
-    struct hf_span left = hf_time_since(lock->wait_until, now);
+    struct hf_duration left = hf_time_since(lock->wait_until, now);
     struct hf_session_options options = {
         .ttl_ms = locks->options.ttl_ms,
         .grace = {-1},
@@ -80,7 +80,7 @@ static void begin_acquisition(struct hf_lock *lock)
         return;
     }
     lock->begin_at = HF_TIME_NEVER;
-    lock->want.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
+    lock->want.wait_ms = left.ns > 0 ? hf_duration_to_ms_up(left) : 0;
     lock->session = hf_session_new_in_library(locks->transport, &options,
                                               &lock->want, now, wall_of(locks));
     if (!lock->session) {
@@ -166,7 +166,7 @@ static void mark_held(struct hf_lock *lock)
  * (rule S10): `fence_at` does not change again, and the deadline can only move
  * earlier.
  */
-static void mark_lost(struct hf_lock *lock, struct hf_span grace)
+static void mark_lost(struct hf_lock *lock, struct hf_duration grace)
 {
     struct hf_lock_state *state = &lock->state;
     struct hf_time now = now_of(lock->locks);
@@ -202,11 +202,11 @@ static void handle_event(struct hf_lock *lock, enum hf_session_event event)
         mark_lost(lock, hf_session_deadline(lock->session)->grace);
         break;
     case HF_SESSION_KILL:
-        mark_lost(lock, hf_span_ms(0));
+        mark_lost(lock, hf_duration_ms(0));
         break;
     case HF_SESSION_RELEASED:
         if (hf_session_was_not_held(lock->session))
-            mark_lost(lock, hf_span_ms(0));
+            mark_lost(lock, hf_duration_ms(0));
         finish(lock, hf_session_error(lock->session));
         break;
     case HF_SESSION_ENDED:
@@ -331,7 +331,7 @@ struct hf_lock *hf_locks_acquire(struct hf_locks *locks, const char *key,
     lock->locks = locks;
     snprintf(lock->want.key, sizeof(lock->want.key), "%s", key);
     lock->want.mode = mode;
-    lock->wait_until = hf_time_add(now_of(locks), hf_span_ms(wait_ms));
+    lock->wait_until = hf_time_add(now_of(locks), hf_duration_ms(wait_ms));
     lock->begin_at = now_of(locks);
     lock->next = locks->all;
     locks->all = lock;

@@ -21,7 +21,7 @@
  * not do so immediately, because somebody may be stopping the whole tree on
  * purpose, one process at a time.
  */
-#define RESUME_AFTER hf_span_ms(1000)
+#define RESUME_AFTER hf_duration_ms(1000)
 
 /*
  * lockrun kills a command that is still starting at the deadline `kill_at`. But
@@ -30,13 +30,13 @@
  * then have started in time, without the guardian having reported it yet. So
  * lockrun waits EXTRA_TIME for that report before it kills.
  */
-#define LATE hf_span_ms(20)
-#define EXTRA_TIME hf_span_ms(25)
+#define LATE hf_duration_ms(20)
+#define EXTRA_TIME hf_duration_ms(25)
 
 /* The interval at which SIGKILL is repeated for a command that is still
  * starting after the deadline. */
-#define KILL_AGAIN hf_span_ms(20)
-#define A_SECOND hf_span_ms(1000)
+#define KILL_AGAIN hf_duration_ms(20)
+#define A_SECOND hf_duration_ms(1000)
 
 static struct guardian_page *make_page(const struct guardian_limits *limits)
 {
@@ -78,10 +78,10 @@ static void reap(struct guardian *guardian)
 
 /* Waits for SIGCHLD, which the caller must have blocked. The time limit is
  * `most` or one second, whichever is shorter. Returns false on a timeout. */
-static bool wait_for_child(struct hf_span most)
+static bool wait_for_child(struct hf_duration most)
 {
-    struct hf_span span = most.ns < A_SECOND.ns ? most : A_SECOND;
-    struct timespec limit = hf_span_to_timespec(span);
+    struct hf_duration duration = most.ns < A_SECOND.ns ? most : A_SECOND;
+    struct timespec limit = hf_duration_to_timespec(duration);
     sigset_t child;
 
     sigemptyset(&child);
@@ -114,7 +114,7 @@ static void wait_for_start(struct guardian *guardian, struct hf_sys *sys,
          * were stalled between the two reads.
          */
         struct hf_time now = sys->steady(sys);
-        struct hf_span left;
+        struct hf_duration left;
 
         if (has_ended(guardian->pid) || page->stage != GUARDIAN_STARTING)
             break;

@@ -35,7 +35,7 @@ struct guardian_options {
      * running; -1 if there is no such file. */
     int state_fd;
     /* The time between SIGTERM and SIGKILL if lockrun dies. */
-    struct hf_span grace;
+    struct hf_duration grace;
     /* The deadlines that apply until guardian_set_limits is called. */
     struct guardian_limits limits;
     /* Whether to leave the job's other processes running when the command exits

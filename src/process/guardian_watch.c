@@ -29,19 +29,19 @@
 
 /* Normally lockrun sends SIGTERM to the job at term_at. If it has not done so,
  * the guardian sends the signal this much later. */
-#define TERM_AFTER hf_span_ms(100)
+#define TERM_AFTER hf_duration_ms(100)
 /* After a stall, the guardian gives lockrun up to this long to renew the lease
  * before it sends SIGTERM. */
-#define TERM_LATE_AFTER hf_span_ms(1000)
+#define TERM_LATE_AFTER hf_duration_ms(1000)
 /*
  * SIGTERM is withheld from a command that is effectively stopped, although the
  * kernel has not reported a stop (see check_pending_stop). The kernel does not
  * report the resumption of such a command either, so we check again at this
  * interval.
  */
-#define STOP_CHECK_INTERVAL hf_span_ms(20)
+#define STOP_CHECK_INTERVAL hf_duration_ms(20)
 /* If the guardian wakes up this much later than it planned, it was stalled. */
-#define LATE hf_span_ms(20)
+#define LATE hf_duration_ms(20)
 /*
  * If the deadline passed while the guardian was stalled, the guardian delays
  * SIGKILL, so that lockrun can try to renew the lease first. The delay depends
@@ -53,18 +53,18 @@
  * unknown, the delay is KILL_DELAY. See may_delay_kill for the cases without a
  * delay.
  */
-#define KILL_DELAY hf_span_ms(25)
-#define KILL_DELAY_STOPPED hf_span_ms(250)
-#define KILL_DELAY_RUNNING hf_span_ms(1000)
-#define LEASE_CHECK_INTERVAL hf_span_ms(5)
+#define KILL_DELAY hf_duration_ms(25)
+#define KILL_DELAY_STOPPED hf_duration_ms(250)
+#define KILL_DELAY_RUNNING hf_duration_ms(1000)
+#define LEASE_CHECK_INTERVAL hf_duration_ms(5)
 /*
  * After SIGKILL, the guardian searches for surviving processes every
  * RETRY_AFTER. Once SLOW_AFTER has passed, it searches only every
  * RETRY_SLOW_AFTER.
  */
-#define RETRY_AFTER hf_span_ms(20)
-#define RETRY_SLOW_AFTER hf_span_ms(1000)
-#define SLOW_AFTER hf_span_ms(5000)
+#define RETRY_AFTER hf_duration_ms(20)
+#define RETRY_SLOW_AFTER hf_duration_ms(1000)
+#define SLOW_AFTER hf_duration_ms(5000)
 
 struct guard {
     struct guardian_page *page;
@@ -404,7 +404,7 @@ static bool may_delay_kill(struct guard *guard)
 {
     struct hf_sys *sys = guard->options->sys;
     struct hf_time expires_at = {guard->page->expires_at};
-    struct hf_span delay = KILL_DELAY;
+    struct hf_duration delay = KILL_DELAY;
     bool is_stopped = lockrun_is_stopped(guard);
 
     /* lockrun is stopped and the lease has not expired yet. Kill the job now,
@@ -438,7 +438,7 @@ static struct hf_time terminate_at(const struct guard *guard)
 {
     struct hf_time at = {guard->page->term_at};
     struct hf_time late;
-    struct hf_span left;
+    struct hf_duration left;
 
     if (guard->is_terminating || guard->page->lockrun_is_ending_job ||
         guard->is_stopped)

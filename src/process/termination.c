@@ -9,7 +9,7 @@
 #include "process/proc.h"
 
 /* The kernel does not report that a process has lost its parent, so we poll. */
-#define TICK hf_span_ms(50)
+#define TICK hf_duration_ms(50)
 
 /* Whether the parent of the process has exited. lockrun and its helper process,
  * the guardian, are subreapers, so one of them has then become the new
@@ -37,7 +37,7 @@ static bool is_next(const struct termination *termination,
 }
 
 void termination_begin(struct termination *termination, struct tree *tree,
-                       pid_t signalled_group, struct hf_span grace,
+                       pid_t signalled_group, struct hf_duration grace,
                        struct hf_time now, struct pids *refused)
 {
     termination_clear(termination);
@@ -50,7 +50,7 @@ void termination_begin(struct termination *termination, struct tree *tree,
         return;
     }
     termination->signalled_group = signalled_group;
-    termination->rest_at = hf_time_add(now, (struct hf_span){grace.ns / 2});
+    termination->rest_at = hf_time_add(now, (struct hf_duration){grace.ns / 2});
     pids_remove(&termination->pending, tree->job);
     if (!tree_signal_job(tree, SIGTERM))
         pids_add(refused, tree->job);

@@ -35,7 +35,7 @@ struct termination {
  * for the command, they get SIGTERM only after half of the grace period.
  */
 void termination_begin(struct termination *termination, struct tree *tree,
-                       pid_t signalled_group, struct hf_span grace,
+                       pid_t signalled_group, struct hf_duration grace,
                        struct hf_time now, struct pids *refused);
 /* Signals the processes that are next in order. It does no harm to call this
  * more often than termination_wake_at asks for. */

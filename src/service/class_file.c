@@ -19,9 +19,9 @@
 #define MEMBER(name) offsetof(struct hf_class, name)
 
 const struct hf_class_field hf_class_fields[] = {
-#define HF_CLASS_SPAN(path_, member, least_, most_, standard_, sentence_)      \
+#define HF_CLASS_DURATION(path_, member, least_, most_, standard_, sentence_)  \
     {.path = path_,                                                            \
-     .kind = HF_CLASS_FIELD_SPAN,                                              \
+     .kind = HF_CLASS_FIELD_DURATION,                                          \
      .offset = MEMBER(member),                                                 \
      .least = least_,                                                          \
      .most = most_,                                                            \
@@ -63,7 +63,7 @@ const struct hf_class_field hf_class_fields[] = {
      .offset = MEMBER(member),                                                 \
      .sentence = sentence_},
 #include "service/class_file.def"
-#undef HF_CLASS_SPAN
+#undef HF_CLASS_DURATION
 #undef HF_CLASS_COUNT
 #undef HF_CLASS_PERIOD
 #undef HF_CLASS_CHOICE
@@ -82,24 +82,24 @@ struct reader {
     const struct hf_yaml_node *set_by[FIELDS];
 };
 
-static enum hf_err read_span(struct reader *reader,
-                             const struct hf_class_field *field,
-                             const struct hf_yaml_node *node, char *to)
+static enum hf_err read_duration(struct reader *reader,
+                                 const struct hf_class_field *field,
+                                 const struct hf_yaml_node *node, char *to)
 {
     struct hf_error inner;
-    struct hf_span span;
+    struct hf_duration duration;
     int64_t ms;
 
-    if (hf_duration_parse(node->text, &span, &inner))
+    if (hf_duration_parse(node->text, &duration, &inner))
         return hf_yaml_error(&reader->yaml, node->mark, reader->error, "%s: %s",
                              field->path, inner.text);
-    ms = hf_span_to_ms_up(span);
+    ms = hf_duration_to_ms_up(duration);
     if (ms < field->least || ms > field->most)
-        return hf_yaml_error(&reader->yaml, node->mark, reader->error,
-                             "%s: %.64s is out of range (%s to %s)",
-                             field->path, node->text,
-                             hf_duration_print(hf_span_ms(field->least)).text,
-                             hf_duration_print(hf_span_ms(field->most)).text);
+        return hf_yaml_error(
+            &reader->yaml, node->mark, reader->error,
+            "%s: %.64s is out of range (%s to %s)", field->path, node->text,
+            hf_duration_print(hf_duration_ms(field->least)).text,
+            hf_duration_print(hf_duration_ms(field->most)).text);
     memcpy(to, &ms, sizeof(ms));
     return HF_ERR_OK;
 }
@@ -282,8 +282,8 @@ static enum hf_err read_value(struct reader *reader,
     char *to = (char *)&reader->class + field->offset;
 
     switch (field->kind) {
-    case HF_CLASS_FIELD_SPAN:
-        return read_span(reader, field, node, to);
+    case HF_CLASS_FIELD_DURATION:
+        return read_duration(reader, field, node, to);
     case HF_CLASS_FIELD_COUNT:
         return read_count(reader, field, node, to);
     case HF_CLASS_FIELD_PERIOD:
@@ -466,8 +466,8 @@ static enum hf_err check_order(const struct reader *reader, const char *low,
         reader->set_by[at[1]] ? reader->set_by[at[1]] : reader->set_by[at[0]];
     return hf_yaml_error(&reader->yaml, where->mark, reader->error,
                          "%s (%s%s) is longer than %s (%s%s)", low,
-                         hf_duration_print(hf_span_ms(ms[0])).text, tail[0],
-                         high, hf_duration_print(hf_span_ms(ms[1])).text,
+                         hf_duration_print(hf_duration_ms(ms[0])).text, tail[0],
+                         high, hf_duration_print(hf_duration_ms(ms[1])).text,
                          tail[1]);
 }
 
@@ -597,11 +597,11 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
     int64_t ms;
 
     switch (field->kind) {
-    case HF_CLASS_FIELD_SPAN:
+    case HF_CLASS_FIELD_DURATION:
         ms = span_of(class, field);
         if (ms < field->least)
             return hf_buf_add_str(to, "none");
-        return hf_buf_add_str(to, hf_duration_print(hf_span_ms(ms)).text);
+        return hf_buf_add_str(to, hf_duration_print(hf_duration_ms(ms)).text);
     case HF_CLASS_FIELD_COUNT:
         if (!span_of(class, field))
             return hf_buf_add_str(to, "none");

@@ -16,7 +16,7 @@
 
 enum hf_class_field_kind {
     /* A duration: an int64_t in ms, from `least` to `most`. */
-    HF_CLASS_FIELD_SPAN,
+    HF_CLASS_FIELD_DURATION,
     /* An int64_t from 1 to `most`; 0 if it is not set. */
     HF_CLASS_FIELD_COUNT,
     /* An int64_t as from hf_period_parse; 0 if it is not set. */

@@ -7,7 +7,7 @@
 
 #include "core/record.h"
 
-#define LIMIT hf_span_ms(10000)
+#define LIMIT hf_duration_ms(10000)
 /*
  * The longest pause between two checks for the answer, because a store may have
  * no descriptor to wait on.

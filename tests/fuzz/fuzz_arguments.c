@@ -85,8 +85,8 @@ static bool is_given(const union filled *filled, const struct hf_opt *row)
         return *(const int *)member == row->value;
     case HF_OPT_KIND_TEXT:
         return *(const char *const *)member != NULL;
-    case HF_OPT_KIND_SPAN:
-        return ((const struct hf_opt_span *)member)->is_given;
+    case HF_OPT_KIND_DURATION:
+        return ((const struct hf_opt_duration *)member)->is_given;
     case HF_OPT_KIND_NUMBER:
         return ((const struct hf_opt_number *)member)->is_given;
     case HF_OPT_KIND_WORD:
@@ -108,16 +108,17 @@ static bool is_given(const union filled *filled, const struct hf_opt *row)
 static void is_within(const union filled *filled, const struct hf_opt *row)
 {
     const void *member = member_of(filled, row);
-    const struct hf_opt_span *span = member;
+    const struct hf_opt_duration *duration = member;
     const struct hf_opt_number *number = member;
     size_t words = 0;
 
-    if (row->kind == HF_OPT_KIND_SPAN) {
-        bool is_forever = span->span.ns == INT64_MAX;
+    if (row->kind == HF_OPT_KIND_DURATION) {
+        bool is_forever = duration->duration.ns == INT64_MAX;
 
         must(!is_forever || row->takes_forever);
-        must(is_forever || span->span.ns >= row->least);
-        must(is_forever || row->most == 0 || span->span.ns <= row->most);
+        must(is_forever || duration->duration.ns >= row->least);
+        must(is_forever || row->most == 0 ||
+             duration->duration.ns <= row->most);
     } else if (row->kind == HF_OPT_KIND_NUMBER) {
         must(number->number >= row->least && number->number <= row->most);
     } else if (row->kind == HF_OPT_KIND_WORD) {
@@ -135,7 +136,7 @@ static void add_option(struct line *line, const union filled *filled,
                        const struct hf_opt *row)
 {
     const void *member = member_of(filled, row);
-    const struct hf_opt_span *span = member;
+    const struct hf_opt_duration *duration = member;
     const struct hf_opt_pairs *pairs = member;
     struct hf_opt_name name = {"", 0};
     const char *rest = row->names;
@@ -150,9 +151,9 @@ static void add_option(struct line *line, const union filled *filled,
         add_word(line, "--%.*s=%s", (int)name.size, name.text,
                  *(const char *const *)member);
         return;
-    case HF_OPT_KIND_SPAN:
+    case HF_OPT_KIND_DURATION:
         add_word(line, "--%.*s=%s", (int)name.size, name.text,
-                 hf_duration_print(span->span).text);
+                 hf_duration_print(duration->duration).text);
         return;
     case HF_OPT_KIND_NUMBER:
         add_word(line, "--%.*s=%lld", (int)name.size, name.text,
@@ -188,9 +189,9 @@ static bool is_same(const union filled *a, const union filled *b,
 
     if (row->kind == HF_OPT_KIND_TEXT)
         return !strcmp(*(const char *const *)one, *(const char *const *)other);
-    if (row->kind == HF_OPT_KIND_SPAN)
-        return ((const struct hf_opt_span *)one)->span.ns ==
-               ((const struct hf_opt_span *)other)->span.ns;
+    if (row->kind == HF_OPT_KIND_DURATION)
+        return ((const struct hf_opt_duration *)one)->duration.ns ==
+               ((const struct hf_opt_duration *)other)->duration.ns;
     if (row->kind == HF_OPT_KIND_NUMBER)
         return ((const struct hf_opt_number *)one)->number ==
                ((const struct hf_opt_number *)other)->number;

@@ -43,7 +43,7 @@ static void ask(struct bed *bed, struct hf_request *request)
     hf_service_submit(bed->service, request, bed->now, wall);
     while (!(got = hf_service_next(bed->service, bed->now, wall))) {
         must(++rounds < ROUNDS_MAX);
-        bed->now = hf_time_add(bed->now, hf_span_ms(100));
+        bed->now = hf_time_add(bed->now, hf_duration_ms(100));
         hf_sim_world_advance(bed->world, bed->now);
     }
     must(got == request);
@@ -278,7 +278,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const uint8_t hash_key[HF_SIPHASH_KEY_SIZE];
     struct fuzz_input input = {data, size};
     struct hf_sim_options options = {.seed = 1};
-    struct hf_core_options core = {.answer_limit = hf_span_ms(5000),
+    struct hf_core_options core = {.answer_limit = hf_duration_ms(5000),
                                    .ops_max = 16};
     struct bed bed = {.now = {1},
                       .input_hash = hf_siphash(hash_key, data, size)};

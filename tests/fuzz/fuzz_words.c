@@ -48,35 +48,35 @@ static void parts_of_token(uint32_t epoch, uint64_t revision)
  * Check that a printed duration is parsed back to the same value. A negative or
  * infinite duration must be refused instead.
  */
-static void span_prints(struct hf_span span)
+static void duration_prints(struct hf_duration duration)
 {
-    struct hf_duration_text text = hf_duration_print(span);
+    struct hf_duration_text text = hf_duration_print(duration);
     struct hf_error error = {.code = HF_ERR_OK};
-    struct hf_span again = {4711};
+    struct hf_duration again = {4711};
     enum hf_err err;
 
     must(memchr(text.text, '\0', sizeof(text.text)) != NULL);
     err = hf_duration_parse(text.text, &again, &error);
-    if (span.ns < 0 || span.ns == INT64_MAX) {
+    if (duration.ns < 0 || duration.ns == INT64_MAX) {
         must(err == HF_ERR_USAGE && again.ns == 4711);
         return;
     }
-    must(!err && again.ns == span.ns);
+    must(!err && again.ns == duration.ns);
 }
 
-static void span_reads(const char *text)
+static void duration_reads(const char *text)
 {
     struct hf_error error = {.code = HF_ERR_OK};
-    struct hf_span span = {4711};
-    enum hf_err err = hf_duration_parse(text, &span, &error);
+    struct hf_duration duration = {4711};
+    enum hf_err err = hf_duration_parse(text, &duration, &error);
 
     if (err) {
         must(err == HF_ERR_USAGE && fuzz_is_valid_error(&error, err));
-        must(span.ns == 4711);
+        must(duration.ns == 4711);
         return;
     }
-    must(span.ns >= 0 && span.ns < INT64_MAX);
-    span_prints(span);
+    must(duration.ns >= 0 && duration.ns < INT64_MAX);
+    duration_prints(duration);
 }
 
 /* Check a printed time against the calendar functions of the C library. */
@@ -107,11 +107,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint32_t epoch;
 
     token(text);
-    span_reads(text);
+    duration_reads(text);
     fuzz_fill(&numbers, &number, sizeof(number));
     fuzz_fill(&numbers, &epoch, sizeof(epoch));
-    span_prints((struct hf_span){(int64_t)number});
-    span_prints((struct hf_span){(int64_t)(number >> (epoch & 63))});
+    duration_prints((struct hf_duration){(int64_t)number});
+    duration_prints((struct hf_duration){(int64_t)(number >> (epoch & 63))});
     moment((int64_t)number, epoch & 15);
     parts_of_token(epoch, number);
     parts_of_token(epoch & 0x7fff, number >> 16);

@@ -146,7 +146,7 @@ static int try_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode)
 }
 
 static int lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                struct hf_span limit)
+                struct hf_duration limit)
 {
     (void)mode;
     (void)limit;

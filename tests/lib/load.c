@@ -110,9 +110,9 @@ static void settle(struct load *load)
     }
 }
 
-void load_pass(struct load *load, struct hf_span span)
+void load_pass(struct load *load, struct hf_duration duration)
 {
-    struct hf_time end = hf_time_add(load->now, span);
+    struct hf_time end = hf_time_add(load->now, duration);
 
     while (load->now.ns < end.ns) {
         load->now = hf_time_min(load->wake_at, end);

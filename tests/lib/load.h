@@ -57,9 +57,10 @@ void load_close(struct load *load);
  */
 size_t load_weigh(struct load *load);
 /*
- * Advance the simulated time by `span`, and handle each event when it is due.
+ * Advance the simulated time by `duration`, and handle each event when it is
+ * due.
  */
-void load_pass(struct load *load, struct hf_span span);
+void load_pass(struct load *load, struct hf_duration duration);
 
 /*
  * Open a session for `client` and request `key`. Returns when the core has done

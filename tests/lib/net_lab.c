@@ -24,9 +24,9 @@ void net_lab_init(struct net_lab *lab)
                     .connections_max = 8,
                     .connections_reserve = 2,
                     .unsent_bytes_max = 64 << 20,
-                    .request_limit = hf_span_ms(10000),
-                    .idle_limit = hf_span_ms(60000),
-                    .send_limit = hf_span_ms(5000)},
+                    .request_limit = hf_duration_ms(10000),
+                    .idle_limit = hf_duration_ms(60000),
+                    .send_limit = hf_duration_ms(5000)},
         .now = {1}};
 }
 
@@ -148,13 +148,13 @@ void net_lab_quiet(struct net_lab *lab)
 
 void net_lab_pass(struct net_lab *lab, int64_t ms)
 {
-    lab->now = hf_time_add(lab->now, hf_span_ms(ms));
+    lab->now = hf_time_add(lab->now, hf_duration_ms(ms));
     net_lab_quiet(lab);
 }
 
 int64_t net_lab_wakes_in_ms(struct net_lab *lab)
 {
-    return hf_span_to_ms_up(
+    return hf_duration_to_ms_up(
         hf_time_since(hf_server_wake_at(lab->server), lab->now));
 }
 

@@ -76,7 +76,7 @@ static bool range_is_right(const struct hf_opt *row)
     switch (row->kind) {
     case HF_OPT_KIND_NUMBER:
         return row->least < row->most;
-    case HF_OPT_KIND_SPAN:
+    case HF_OPT_KIND_DURATION:
     case HF_OPT_KIND_TEXT:
         return row->least >= 0 && (row->most == 0 || row->least <= row->most);
     case HF_OPT_KIND_WORD:

@@ -239,7 +239,7 @@ static int fake_try_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode)
 }
 
 static int fake_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                     struct hf_span limit)
+                     struct hf_duration limit)
 {
     struct sys_fake *fake = fake_of(sys);
     int err = enter(fake, FAKE_LOCK);
@@ -297,10 +297,10 @@ void sys_fake_init(struct sys_fake *fake)
     hf_sys_init_real(&fake->real);
 }
 
-void sys_fake_pass(struct sys_fake *fake, struct hf_span span)
+void sys_fake_pass(struct sys_fake *fake, struct hf_duration duration)
 {
-    fake->steady = hf_time_add(fake->steady, span);
-    fake->wall.ns = hf_sum_ns(fake->wall.ns, span.ns);
+    fake->steady = hf_time_add(fake->steady, duration);
+    fake->wall.ns = hf_add_saturated(fake->wall.ns, duration.ns);
 }
 
 void sys_fake_fail(struct sys_fake *fake, enum fake_call call, unsigned int nth,

@@ -61,7 +61,7 @@ struct sys_fake {
     struct hf_time steady;
     struct hf_wall wall;
     /* Both clocks advance by this much each time that either is read. */
-    struct hf_span tick;
+    struct hf_duration tick;
     bool wall_is_trusted;
     uint8_t boot_id[HF_BOOT_ID_SIZE];
     uint64_t seed; /* The state of the generator of random bytes. */
@@ -93,8 +93,8 @@ struct sys_fake {
  */
 void sys_fake_init(struct sys_fake *fake);
 
-/* Advance both clocks by `span`. */
-void sys_fake_pass(struct sys_fake *fake, struct hf_span span);
+/* Advance both clocks by `duration`. */
+void sys_fake_pass(struct sys_fake *fake, struct hf_duration duration);
 
 /*
  * Reset the counts, and make the nth call of the kind `call` fail with

@@ -13,7 +13,7 @@
 #include "tests/sim/admin.h"
 #include "tests/sim/tap.h"
 
-#define CHECK_EVERY hf_span_ms(5000)
+#define CHECK_EVERY hf_duration_ms(5000)
 
 enum admin_state { IDLE, SHOWING, ADVANCING };
 
@@ -56,9 +56,10 @@ void sim_admin_init(struct sim_run *run)
     admin->checks_at = hf_time_add(run->now, CHECK_EVERY);
     admin->planned_count = run->plan.advances;
     for (int i = 0; i < admin->planned_count; i++) {
-        struct hf_span whole = {run->plan.faults_end_at.ns};
+        struct hf_duration whole = {run->plan.faults_end_at.ns};
 
-        admin->planned[i] = hf_time_add(run->now, sim_random_span(run, whole));
+        admin->planned[i] =
+            hf_time_add(run->now, sim_random_duration(run, whole));
     }
     run->admin = admin;
 }
@@ -133,8 +134,9 @@ static void try_again(struct sim_run *run, const char *what)
 
     sim_print(run, "admin %s: %s", what, admin->request.error.text);
     admin->state = IDLE;
-    admin->tries_at = hf_time_add(hf_time_add(run->now, hf_span_ms(1000)),
-                                  sim_random_span(run, hf_span_ms(9000)));
+    admin->tries_at =
+        hf_time_add(hf_time_add(run->now, hf_duration_ms(1000)),
+                    sim_random_duration(run, hf_duration_ms(9000)));
 }
 
 static void was_shown(struct sim_run *run)

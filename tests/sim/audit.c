@@ -189,7 +189,7 @@ static void was_answered(struct sim_run *run)
     audit->out = false;
     audit->tries_at = run->now;
     if (request->answer != HF_ANSWER_DONE) {
-        audit->tries_at = hf_time_add(run->now, hf_span_ms(1000));
+        audit->tries_at = hf_time_add(run->now, hf_duration_ms(1000));
         return;
     }
     if (request->out.watch.missed) {

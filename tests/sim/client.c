@@ -132,7 +132,8 @@ static void fill_options(struct sim_run *run, const struct sim_process *process,
 
 static void plan_process(struct sim_run *run, struct sim_process *process)
 {
-    struct hf_span life = {run->plan.wait_max.ns / 2 + run->plan.hold_max.ns};
+    struct hf_duration life = {run->plan.wait_max.ns / 2 +
+                               run->plan.hold_max.ns};
 
     process->key =
         (int)hf_sim_random_below(&run->random, (uint64_t)run->plan.key_count);
@@ -152,9 +153,10 @@ static void plan_process(struct sim_run *run, struct sim_process *process)
             1 + (uint32_t)hf_sim_random_below(&run->random, 15);
     if (sim_random_chance(run, run->plan.cancel_chance))
         process->abandons =
-            hf_time_add(run->now, sim_random_span(run, run->plan.wait_max));
+            hf_time_add(run->now, sim_random_duration(run, run->plan.wait_max));
     if (sim_random_chance(run, run->plan.crash_chance)) {
-        process->crashes = hf_time_add(run->now, sim_random_span(run, life));
+        process->crashes =
+            hf_time_add(run->now, sim_random_duration(run, life));
         process->crashes_alone = sim_random_chance(run, 20000);
     }
     process->has_cgroup = sim_random_chance(run, 32768);
@@ -209,7 +211,7 @@ static void process_end(struct sim_run *run, struct sim_client *client)
     if (client->rounds_left > 0 && !sim_faults_have_ended(run)) {
         client->rounds_left--;
         client->starts =
-            hf_time_add(run->now, sim_random_span(run, run->plan.idle_max));
+            hf_time_add(run->now, sim_random_duration(run, run->plan.idle_max));
     }
 }
 
@@ -251,7 +253,8 @@ static void want_key(struct sim_run *run, struct sim_process *process,
                                                1000000) +
                        60000;
     else if (kind > 0)
-        want.wait_ms = sim_random_span(run, run->plan.wait_max).ns / 1000000;
+        want.wait_ms =
+            sim_random_duration(run, run->plan.wait_max).ns / 1000000;
     if (!sim_faults_have_ended(run) &&
         sim_random_chance(run, run->plan.job_chance)) {
         want.run.started_ms = sim_wall(run).ns / 1000000;
@@ -315,7 +318,7 @@ static void was_granted(struct sim_run *run, struct sim_process *process,
     sim_oracle_granted(run, process);
     sim_control_granted(run);
     process->job_ends =
-        hf_time_add(run->now, sim_random_span(run, run->plan.hold_max));
+        hf_time_add(run->now, sim_random_duration(run, run->plan.hold_max));
     if (hf_session_job(process->session, HF_PHASE_STARTED,
                        process->has_cgroup ? "/cgroup" : NULL, now,
                        sim_wall(run))) {
@@ -343,11 +346,12 @@ static void was_renewed(struct sim_run *run, struct sim_process *process)
 static void must_end(struct sim_run *run, struct sim_process *process)
 {
     const struct hf_deadline *deadline = hf_session_deadline(process->session);
-    struct hf_span soon = {deadline->grace.ns + deadline->grace.ns / 4};
+    struct hf_duration soon = {deadline->grace.ns + deadline->grace.ns / 4};
 
     sim_print(run, "%s sends SIGTERM to its job", sim_process_name(process));
-    process->job_ends = hf_time_min(
-        process->job_ends, hf_time_add(run->now, sim_random_span(run, soon)));
+    process->job_ends =
+        hf_time_min(process->job_ends,
+                    hf_time_add(run->now, sim_random_duration(run, soon)));
 }
 
 static void must_die(struct sim_run *run, struct sim_process *process,
@@ -590,7 +594,7 @@ void sim_client_pause(struct sim_run *run, struct sim_client *client)
     if (client->paused_until.ns > 0 || sim_client_is_done(client))
         return;
     client->paused_until =
-        hf_time_add(run->now, sim_random_span(run, run->plan.pause_max));
+        hf_time_add(run->now, sim_random_duration(run, run->plan.pause_max));
     client->job_paused = !sim_random_chance(run, 16384);
     run->counts.pauses++;
     sim_print(run, "c%d is stopped%s until %.6f", client->index + 1,
@@ -612,7 +616,7 @@ void sim_clients_init(struct sim_run *run)
         run->clients[i] = (struct sim_client){
             .index = i, .rounds_left = run->plan.rounds - 1};
         run->clients[i].starts = hf_time_add(
-            (struct hf_time){0}, sim_random_span(run, run->plan.idle_max));
+            (struct hf_time){0}, sim_random_duration(run, run->plan.idle_max));
     }
 }
 

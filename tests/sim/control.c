@@ -38,9 +38,9 @@ struct sim_control {
 
 static struct hf_time at_random(struct sim_run *run)
 {
-    struct hf_span whole = {run->plan.faults_end_at.ns};
+    struct hf_duration whole = {run->plan.faults_end_at.ns};
 
-    return hf_time_add((struct hf_time){0}, sim_random_span(run, whole));
+    return hf_time_add((struct hf_time){0}, sim_random_duration(run, whole));
 }
 
 static enum hf_sim_restore draw_how(struct sim_run *run)
@@ -67,7 +67,7 @@ static void plan_restore(struct sim_run *run, struct restore *restore)
 
 void sim_control_granted(struct sim_run *run)
 {
-    struct hf_span soon = hf_span_ms(run->plan.ttl_ms / 3);
+    struct hf_duration soon = hf_duration_ms(run->plan.ttl_ms / 3);
 
     for (int i = 0; i < run->control->restore_count; i++) {
         struct restore *restore = &run->control->restores[i];
@@ -75,18 +75,19 @@ void sim_control_granted(struct sim_run *run)
         if (!restore->snapshot || !restore->follows_a_grant)
             continue;
         restore->follows_a_grant = false;
-        restore->put_at = hf_time_min(
-            restore->put_at, hf_time_add(run->now, sim_random_span(run, soon)));
+        restore->put_at =
+            hf_time_min(restore->put_at,
+                        hf_time_add(run->now, sim_random_duration(run, soon)));
     }
 }
 
 static struct hf_time next_pause(struct sim_run *run)
 {
-    struct hf_span twice = {2 * run->plan.pause_every.ns};
+    struct hf_duration twice = {2 * run->plan.pause_every.ns};
 
     if (!twice.ns)
         return HF_TIME_NEVER;
-    return hf_time_add(run->now, sim_random_span(run, twice));
+    return hf_time_add(run->now, sim_random_duration(run, twice));
 }
 
 void sim_control_init(struct sim_run *run)
@@ -149,15 +150,15 @@ static void turn_space(struct sim_run *run)
 {
     struct sim_control *control = run->control;
     struct hf_sim_faults faults = run->plan.store.faults;
-    struct hf_span third = {run->plan.faults_end_at.ns / 3};
+    struct hf_duration third = {run->plan.faults_end_at.ns / 3};
 
     control->full = !control->full;
     faults.no_space = control->full;
     hf_sim_world_faults(run->world, &faults);
     sim_print(run, control->full ? "the store is full" : "the store has room");
-    control->space_at = control->full
-                            ? hf_time_add(run->now, sim_random_span(run, third))
-                            : HF_TIME_NEVER;
+    control->space_at =
+        control->full ? hf_time_add(run->now, sim_random_duration(run, third))
+                      : HF_TIME_NEVER;
 }
 
 /*
@@ -201,7 +202,7 @@ static void turn_restore(struct sim_run *run, struct restore *restore)
 
 static void end_faults(struct sim_run *run)
 {
-    struct hf_span quick = {run->plan.answer_limit.ns / 4};
+    struct hf_duration quick = {run->plan.answer_limit.ns / 4};
     struct hf_sim_faults calm = {.delay_max = run->plan.store.faults.delay_max};
 
     if (calm.delay_max.ns > quick.ns)

@@ -9,9 +9,9 @@
 
 static struct hf_time next_write(struct sim_run *run)
 {
-    struct hf_span most = {run->plan.hold_max.ns / 2 + 1000000};
+    struct hf_duration most = {run->plan.hold_max.ns / 2 + 1000000};
 
-    return hf_time_add(run->now, sim_random_span(run, most));
+    return hf_time_add(run->now, sim_random_duration(run, most));
 }
 
 void sim_job_start(struct sim_run *run, struct sim_process *process)
@@ -54,7 +54,7 @@ static void send_write(struct sim_run *run, struct sim_process *process)
         return;
     write = &writes->list[writes->count++];
     write->arrives =
-        hf_time_add(run->now, sim_random_span(run, run->plan.write_max));
+        hf_time_add(run->now, sim_random_duration(run, run->plan.write_max));
     write->serial = process->serial;
     write->key = process->key;
     write->token = process->token;

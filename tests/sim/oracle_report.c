@@ -98,7 +98,7 @@ void sim_oracle_granted(struct sim_run *run, struct sim_process *process)
                       sim_process_name(process));
     grant->acknowledged = true;
     if (!run->plan.faults &&
-        hf_time_since(run->now, grant->put_at).ns > hf_span_ms(2000).ns)
+        hf_time_since(run->now, grant->put_at).ns > hf_duration_ms(2000).ns)
         sim_violation(
             run, "liveness: %s learns of its grant late, without any fault",
             sim_process_name(process));

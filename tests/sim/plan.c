@@ -34,13 +34,13 @@ static const uint32_t kind_faults[SIM_KIND_COUNT] = {
     [SIM_SERVER] = SIM_FAULTS_ALL,
 };
 
-static struct hf_span ms(int64_t count)
+static struct hf_duration ms(int64_t count)
 {
-    return hf_span_ms(count);
+    return hf_duration_ms(count);
 }
 
-static struct hf_span seconds(struct hf_sim_random *random, int64_t least,
-                              int64_t most)
+static struct hf_duration seconds(struct hf_sim_random *random, int64_t least,
+                                  int64_t most)
 {
     return ms(hf_sim_random_range(random, least * 1000, most * 1000));
 }

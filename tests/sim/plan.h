@@ -51,14 +51,14 @@ struct sim_plan {
     int key_count;
     int rounds; /* The maximum number of processes that each client starts. */
     int64_t ttl_ms;
-    struct hf_span answer_limit;
-    struct hf_span hold_max; /* The longest duration of a job. */
+    struct hf_duration answer_limit;
+    struct hf_duration hold_max; /* The longest duration of a job. */
     /* The longest pause between two processes of a client. */
-    struct hf_span idle_max;
+    struct hf_duration idle_max;
     /* The longest time that a client waits for its key. */
-    struct hf_span wait_max;
+    struct hf_duration wait_max;
     /* The longest time that a job's write takes to arrive. */
-    struct hf_span write_max;
+    struct hf_duration write_max;
     /*
      * The five members from `shared_chance` to `job_chance` are probabilities
      * per process, in units of 1/65536.
@@ -70,13 +70,13 @@ struct sim_plan {
     uint32_t cut_off_chance;
     uint32_t job_chance;
     /* The mean interval at which some client is paused, or 0 for never. */
-    struct hf_span pause_every;
+    struct hf_duration pause_every;
     /*
      * The probability that a client is paused right after it has done some work
      * (sim_client_turn).
      */
     uint32_t pause_chance;
-    struct hf_span pause_max;
+    struct hf_duration pause_max;
     int restores;
     int advances;
     /*

@@ -60,11 +60,12 @@ void sim_violation(struct sim_run *run, const char *format, ...)
     memcpy(run->what, text, sizeof(run->what));
 }
 
-struct hf_span sim_random_span(struct sim_run *run, struct hf_span most)
+struct hf_duration sim_random_duration(struct sim_run *run,
+                                       struct hf_duration most)
 {
     if (most.ns <= 0)
-        return (struct hf_span){0};
-    return (struct hf_span){hf_sim_random_range(&run->random, 0, most.ns)};
+        return (struct hf_duration){0};
+    return (struct hf_duration){hf_sim_random_range(&run->random, 0, most.ns)};
 }
 
 bool sim_random_chance(struct sim_run *run, uint32_t in_65536)
@@ -208,9 +209,9 @@ static void step(struct sim_run *run, struct hf_time at)
 static struct hf_time liveness_deadline(const struct sim_run *run)
 {
     const struct sim_plan *plan = &run->plan;
-    struct hf_span needed = {
+    struct hf_duration needed = {
         4 * (plan->wait_max.ns + plan->hold_max.ns + plan->pause_max.ns +
-             plan->idle_max.ns + 12 * hf_span_ms(plan->ttl_ms).ns +
+             plan->idle_max.ns + 12 * hf_duration_ms(plan->ttl_ms).ns +
              plan->store.faults.late_max.ns + plan->store.faults.expiry_max.ns +
              40 * plan->answer_limit.ns)};
 

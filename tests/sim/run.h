@@ -123,7 +123,8 @@ void sim_violation(struct sim_run *run, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Returns a random span from 0 to `most`. */
-struct hf_span sim_random_span(struct sim_run *run, struct hf_span most);
+struct hf_duration sim_random_duration(struct sim_run *run,
+                                       struct hf_duration most);
 /* Return true with a probability of `in_65536` in 65536. */
 bool sim_random_chance(struct sim_run *run, uint32_t in_65536);
 /* Return the name of key number `key`, such as "sim/n/k1". */

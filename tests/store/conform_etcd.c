@@ -188,7 +188,7 @@ static struct bench *make(void)
                      0);
     snprintf(bench->prefix, sizeof(bench->prefix), "/test/%016llx/",
              (unsigned long long)random);
-    bench->now = hf_time_add(bench->now, hf_span_ms(1000000));
+    bench->now = hf_time_add(bench->now, hf_duration_ms(1000000));
     return bench;
 }
 
@@ -247,15 +247,16 @@ static void pump(struct bench *bench)
     }
 }
 
-static void pass(struct bench *bench, struct hf_span span)
+static void pass(struct bench *bench, struct hf_duration duration)
 {
-    const int64_t step = hf_span_ms(STEP_MS).ns;
+    const int64_t step = hf_duration_ms(STEP_MS).ns;
 
     pump(bench);
-    while (span.ns > 0) {
+    while (duration.ns > 0) {
         bench->now = hf_time_add(
-            bench->now, (struct hf_span){span.ns < step ? span.ns : step});
-        span.ns -= step;
+            bench->now,
+            (struct hf_duration){duration.ns < step ? duration.ns : step});
+        duration.ns -= step;
         pump(bench);
     }
 }

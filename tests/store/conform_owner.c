@@ -197,15 +197,16 @@ static struct hf_wall wall(struct bench *bench)
  * Advance the clock in small steps, and call turn() after each step. After a
  * large jump the store would conclude that its process had been suspended.
  */
-static void pass(struct bench *bench, struct hf_span span)
+static void pass(struct bench *bench, struct hf_duration duration)
 {
     const int64_t step = 200 * INT64_C(1000000);
 
     turn(bench);
-    while (span.ns > 0) {
-        sys_fake_pass(&bench->fake,
-                      (struct hf_span){span.ns < step ? span.ns : step});
-        span.ns -= step;
+    while (duration.ns > 0) {
+        sys_fake_pass(
+            &bench->fake,
+            (struct hf_duration){duration.ns < step ? duration.ns : step});
+        duration.ns -= step;
         turn(bench);
     }
 }

@@ -81,9 +81,9 @@ static struct hf_time now(struct bench *bench)
     return bench->now;
 }
 
-static void pass(struct bench *bench, struct hf_span span)
+static void pass(struct bench *bench, struct hf_duration duration)
 {
-    bench->now = hf_time_add(bench->now, span);
+    bench->now = hf_time_add(bench->now, duration);
     hf_sim_world_advance(bench->world, bench->now);
 }
 

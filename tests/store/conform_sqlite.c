@@ -48,8 +48,8 @@ static void drop(struct bench *bench)
 
 static struct hf_store *open_handle(struct bench *bench)
 {
-    const struct hf_sqlite_options options = {.path = bench->path,
-                                              .lock_limit = hf_span_ms(10000)};
+    const struct hf_sqlite_options options = {
+        .path = bench->path, .lock_limit = hf_duration_ms(10000)};
     struct hf_store *store = NULL;
     struct hf_error error;
 
@@ -68,9 +68,9 @@ static struct hf_wall wall(struct bench *bench)
     return bench->fake.wall;
 }
 
-static void pass(struct bench *bench, struct hf_span span)
+static void pass(struct bench *bench, struct hf_duration duration)
 {
-    sys_fake_pass(&bench->fake, span);
+    sys_fake_pass(&bench->fake, duration);
 }
 
 static void die(struct bench *bench, victim_fn *script, void *shared,

@@ -49,7 +49,7 @@ int kit_teardown(void **state)
 
 void kit_pass_ms(struct kit *kit, int64_t ms)
 {
-    kit->adapter->pass(kit->bench, hf_span_ms(ms));
+    kit->adapter->pass(kit->bench, hf_duration_ms(ms));
 }
 
 void kit_pass_lapse(struct kit *kit, int64_t ttl_ms)

@@ -38,9 +38,9 @@ struct adapter {
      */
     bool takers_remove;
     /* The longest time after its TTL that the store takes to remove a lease. */
-    struct hf_span removal_max;
+    struct hf_duration removal_max;
     /* The longest time that a request takes. */
-    struct hf_span delay_max;
+    struct hf_duration delay_max;
     /* Renewing a lease that has keys raises the revision. */
     bool renewals_write;
     /*
@@ -59,7 +59,7 @@ struct adapter {
      * store records no times.
      */
     struct hf_wall (*wall)(struct bench *bench);
-    void (*pass)(struct bench *bench, struct hf_span span);
+    void (*pass)(struct bench *bench, struct hf_duration duration);
     /*
      * Run `script` in another process with its own handle, and kill that
      * process when the script returns. The `bytes` bytes at `shared` are copied

@@ -42,7 +42,7 @@ static struct hf_time steady(struct hf_sys *unused)
 
 static void pass(int64_t ms)
 {
-    now = hf_time_add(now, hf_span_ms(ms));
+    now = hf_time_add(now, hf_duration_ms(ms));
 }
 
 /*

@@ -114,11 +114,11 @@ void story_expected(const struct story *story, char to[LINE_MAX_])
 
 int64_t story_duration_ms(struct story *story, const char *text)
 {
-    struct hf_span span = {0};
+    struct hf_duration duration = {0};
 
-    if (hf_duration_parse(text, &span, NULL))
+    if (hf_duration_parse(text, &duration, NULL))
         story_wrong(story, "a duration", text);
-    return span.ns / 1000000;
+    return duration.ns / 1000000;
 }
 
 /* ---- the world ------------------------------------------------------------
@@ -194,7 +194,7 @@ struct client *story_client_of(struct story *story, const char *name)
     const struct client *other = story->is_one ? any_client(story) : NULL;
     int number = (int)strtol(name + 1, NULL, 10);
     struct hf_core_options options = {
-        .answer_limit = hf_span_ms(5000),
+        .answer_limit = hf_duration_ms(5000),
         .ops_max = 64,
     };
     struct client *client;
@@ -299,10 +299,10 @@ void story_run_services(struct story *story)
 
 void story_pass(struct story *story, int64_t ms)
 {
-    struct hf_time end = hf_time_add(story->now, hf_span_ms(ms));
+    struct hf_time end = hf_time_add(story->now, hf_duration_ms(ms));
 
     while (story->now.ns < end.ns) {
-        struct hf_time step = hf_time_add(story->now, hf_span_ms(10));
+        struct hf_time step = hf_time_add(story->now, hf_duration_ms(10));
 
         story->now = hf_time_min(step, end);
         hf_sim_world_advance(story->world, story->now);
@@ -323,7 +323,7 @@ bool story_ask(struct story *story, struct client *client,
             return true;
         if (done)
             handle_background_answer(story, done);
-        story->now = hf_time_add(story->now, hf_span_ms(tries ? 10 : 0));
+        story->now = hf_time_add(story->now, hf_duration_ms(tries ? 10 : 0));
         hf_sim_world_advance(story->world, story->now);
     }
     hf_service_cancel(client->service, request, story->now, story_wall);
@@ -352,7 +352,7 @@ static void do_fault(struct story *story)
                 story->count > 2
                     ? (uint32_t)(int)strtol(story_word(story, 2), NULL, 10)
                     : 65536;
-            story->faults.late_max = hf_span_ms(3000);
+            story->faults.late_max = hf_duration_ms(3000);
             hf_sim_world_faults(story->world, &story->faults);
             return;
         }

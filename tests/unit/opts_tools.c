@@ -15,7 +15,7 @@ static const struct hf_opt run_rows[] = {
     HF_OPT_HEADING("Waiting")
     OPT(is_try, FLAG, .letters = "n", .names = "nb nonblocking",
         .excludes = "waiting", .help = "Fail at once if the key is held.")
-    OPT(wait, SPAN, .letters = "w", .names = "wait timeout",
+    OPT(wait, DURATION, .letters = "w", .names = "wait timeout",
         .argument = "TIME", .excludes = "waiting", .takes_forever = true,
         .hint = "an older tool took no value here",
         .summary = "Wait for the key.",
@@ -31,7 +31,7 @@ static const struct hf_opt run_rows[] = {
         .help = "Hold the key alone: the default.")
     OPT(key, TEXT, .names = "key", .argument = "KEY", .least = 1, .most = 16,
         .help = "What is locked.")
-    OPT(ttl, SPAN, .names = "ttl", .argument = "TIME",
+    OPT(ttl, DURATION, .names = "ttl", .argument = "TIME",
         .least = HOUR / 1800, .most = 24 * HOUR,
         .help = "How long the lease lives without a renewal.")
     OPT(note, TEXT, .names = "note", .argument = "TEXT",

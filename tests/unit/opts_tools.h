@@ -13,8 +13,8 @@ struct run_options {
     bool is_try;
     bool is_verbose;
     int is_shared;
-    struct hf_opt_span wait;
-    struct hf_opt_span ttl;
+    struct hf_opt_duration wait;
+    struct hf_opt_duration ttl;
     struct hf_opt_number status;
     const char *line;
     const char *key;

@@ -91,7 +91,7 @@ void owner_pass_ms(struct owner_lab *lab, int64_t ms)
         int64_t step = ms < 200 ? ms : 200;
 
         must(!hf_store_next(lab->store, lab->fake.steady));
-        sys_fake_pass(&lab->fake, hf_span_ms(step));
+        sys_fake_pass(&lab->fake, hf_duration_ms(step));
         ms -= step;
     }
     must(!hf_store_next(lab->store, lab->fake.steady));

@@ -45,7 +45,7 @@ int lab_teardown(void **state)
 static struct hf_store *open_as(struct lab *lab, bool read_only)
 {
     struct hf_sqlite_options options = {.path = lab->path,
-                                        .lock_limit = hf_span_ms(20000),
+                                        .lock_limit = hf_duration_ms(20000),
                                         .read_only = read_only};
     struct hf_store *store = NULL;
 

@@ -14,7 +14,7 @@ static struct cardinality cardinality;
 
 static struct hf_time at(int64_t hour)
 {
-    return (struct hf_time){hf_span_ms(hour * 3600000).ns};
+    return (struct hf_time){hf_duration_ms(hour * 3600000).ns};
 }
 
 static void lock(const char *name, int from, int to, int hour)

@@ -176,9 +176,9 @@ static bool handle_event(struct client *client)
     return false;
 }
 
-static void pass(struct bed *bed, struct hf_span span)
+static void pass(struct bed *bed, struct hf_duration duration)
 {
-    sys_fake_pass(&bed->fake, span);
+    sys_fake_pass(&bed->fake, duration);
     bed->sound.steady = bed->fake.steady;
     bed->sound.wall = bed->fake.wall;
 }
@@ -191,7 +191,7 @@ static void get_key(struct client *client)
     while (!client->is_granted && !client->is_over) {
         assert_true(++rounds < ROUNDS_MAX);
         if (!handle_event(client))
-            pass(client->bed, hf_span_ms(200));
+            pass(client->bed, hf_duration_ms(200));
     }
 }
 
@@ -216,7 +216,7 @@ static void release(struct client *client)
     while (!client->is_over) {
         assert_true(++rounds < ROUNDS_MAX);
         if (!handle_event(client))
-            pass(client->bed, hf_span_ms(200));
+            pass(client->bed, hf_duration_ms(200));
     }
 }
 
@@ -285,7 +285,7 @@ static void write_state_file(struct client *client)
 static void renew(struct client *client)
 {
     for (int i = 0; i < 20 && !client->is_lost; i++) {
-        pass(client->bed, hf_span_ms(TTL_MS / 30));
+        pass(client->bed, hf_duration_ms(TTL_MS / 30));
         while (handle_event(client))
             continue;
     }
@@ -323,7 +323,7 @@ static void key_can_be_had(struct bed *bed, const struct client *before)
     uint64_t token;
 
     if (!rival_gets_it(bed, &token)) {
-        pass(bed, hf_span_ms(TTL_MS + 1000));
+        pass(bed, hf_duration_ms(TTL_MS + 1000));
         assert_true(rival_gets_it(bed, &token));
     }
     assert_true(token > before->token);

@@ -166,7 +166,8 @@ static int set_up(void **state)
     const struct hf_sim_options store = {
         .seed = 1, .traits.shows_all_leases = true, .expires_by_itself = true};
     const struct hf_core_options options = {.traits = store.traits,
-                                            .answer_limit = hf_span_ms(5000),
+                                            .answer_limit =
+                                                hf_duration_ms(5000),
                                             .ops_max = REQUESTS_MAX,
                                             .in_arbiter = true};
 
@@ -311,7 +312,7 @@ answer_at_the_last_moment(void (*event)(struct arbiter *at))
     assert_int_equal(ask(&b, holder), HF_ANSWER_GRANTED);
     finish(&a, begin(&a, waiter));
     assert_int_equal(ask(&b, new_release(holder)), HF_ANSWER_DONE);
-    now = hf_time_add(now, hf_span_ms(10));
+    now = hf_time_add(now, hf_duration_ms(10));
     leave = deliver(&a, hf_store_next(a.store, now));
     assert_non_null(leave);
     event(&a);

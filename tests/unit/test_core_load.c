@@ -44,7 +44,7 @@ static void make_wait(struct bed *bed, size_t count)
      * New waiters poll more often at first. Let that phase pass before
      * counting.
      */
-    load_pass(&bed->load, hf_span_ms(10000));
+    load_pass(&bed->load, hf_duration_ms(10000));
     bed->load.counts = (struct load_counts){.steps = 0};
     bed->load.answers = 0;
 }
@@ -142,7 +142,7 @@ static void no_step_visits_the_waiters_behind_the_next(void **state)
     load_release(&bed.load, &bed.other);
     load_release(&bed.load, &bed.holder);
     assert_true(load_has_key(&bed.waiters[0]));
-    load_pass(&bed.load, hf_span_ms(10000));
+    load_pass(&bed.load, hf_duration_ms(10000));
     second->next = third;
     third->prev = second;
     clear(&bed);
@@ -159,7 +159,7 @@ static void many_idle_waiters_poll_as_often_as_few(void **state)
         struct bed bed;
 
         make_wait(&bed, i ? MANY : FEW);
-        load_pass(&bed.load, hf_span_ms(60000));
+        load_pass(&bed.load, hf_duration_ms(60000));
         counts[i] = bed.load.counts;
         clear(&bed);
     }
@@ -180,10 +180,10 @@ static void waiters_for_many_keys_share_2000_polls_a_second(void **state)
     (void)state;
     make_wait(&bed, FEW);
     assert_int_equal(bed.load.core->queues.keys, 1);
-    load_pass(&bed.load, hf_span_ms(100000));
+    load_pass(&bed.load, hf_duration_ms(100000));
     alone = bed.load.counts.requests;
     bed.load.core->queues.keys = 8000;
-    load_pass(&bed.load, hf_span_ms(400000));
+    load_pass(&bed.load, hf_duration_ms(400000));
     assert_in_range(bed.load.counts.requests - alone, alone - 4, alone + 4);
     /* After a release the next waiter gets the key at once, without a poll. */
     load_release(&bed.load, &bed.holder);
@@ -218,7 +218,7 @@ static void a_client_that_leaves_without_memory_leaves_later(void **state)
     nth_malloc_fail(1);
     load_leave(&bed.load, &bed.waiters[0]);
     assert_true(nth_malloc_end());
-    load_pass(&bed.load, hf_span_ms(2000));
+    load_pass(&bed.load, hf_duration_ms(2000));
     load_release(&bed.load, &bed.holder);
     assert_true(load_has_key(&bed.waiters[1]));
     clear(&bed);

@@ -23,7 +23,7 @@ static void call(struct hf_request *request)
     request->caller.identity = request->caller.names = "cert:web1";
     load_ask(&load, request);
     while (load.answers == answers)
-        load_pass(&load, hf_span_ms(10));
+        load_pass(&load, hf_duration_ms(10));
     assert_int_equal(request->answer, HF_ANSWER_DONE);
 }
 
@@ -45,7 +45,7 @@ static void pass(int minutes)
 {
     while (minutes--) {
         struct hf_request poll = {.kind = HF_REQUEST_JOB_LIST,
-                                  .in.jobs.served_for = hf_span_ms(
+                                  .in.jobs.served_for = hf_duration_ms(
                                       ++served_minutes * HF_PERIOD_MINUTE)};
 
         for (int host = 0; host < 2; host++) {
@@ -54,8 +54,8 @@ static void pass(int minutes)
         }
         call(&poll);
         hf_request_clear(&poll);
-        load_pass(&load, hf_span_ms(HF_PERIOD_MINUTE));
-        load.wall.ns += hf_span_ms(HF_PERIOD_MINUTE).ns;
+        load_pass(&load, hf_duration_ms(HF_PERIOD_MINUTE));
+        load.wall.ns += hf_duration_ms(HF_PERIOD_MINUTE).ns;
     }
 }
 
@@ -138,7 +138,7 @@ static void neither_an_outage_nor_a_step_of_the_clock_counts(void **state)
     (void)state;
     begin(OWN_KEY);
     listed[0] = NULL;
-    load.wall.ns += hf_span_ms(2 * HF_PERIOD_DAY).ns;
+    load.wall.ns += hf_duration_ms(2 * HF_PERIOD_DAY).ns;
     pass(10);
     served_minutes = 0;
     pass(14);

@@ -97,18 +97,18 @@ static void a_failed_keepalive_is_tried_again_within_bounds(void **state)
 static void the_grace_is_a_quarter_of_the_ttl_up_to_ten_seconds(void **state)
 {
     (void)state;
-    assert_int_equal(hf_deadline_default_grace((struct hf_span){6 * S}).ns,
+    assert_int_equal(hf_deadline_default_grace((struct hf_duration){6 * S}).ns,
                      1500 * MS);
-    assert_int_equal(hf_deadline_default_grace((struct hf_span){40 * S}).ns,
+    assert_int_equal(hf_deadline_default_grace((struct hf_duration){40 * S}).ns,
                      10 * S);
-    assert_int_equal(hf_deadline_default_grace((struct hf_span){600 * S}).ns,
-                     10 * S);
+    assert_int_equal(
+        hf_deadline_default_grace((struct hf_duration){600 * S}).ns, 10 * S);
 }
 
 static bool fits(int64_t ttl_ns, int64_t grace_ns)
 {
-    return hf_deadline_grace_fits((struct hf_span){ttl_ns},
-                                  (struct hf_span){grace_ns});
+    return hf_deadline_grace_fits((struct hf_duration){ttl_ns},
+                                  (struct hf_duration){grace_ns});
 }
 
 static void a_grace_leaves_room_for_a_renewal_and_two_retries(void **state)
@@ -134,10 +134,10 @@ static void the_default_grace_always_fits(void **state)
 {
     (void)state;
     for (int64_t ttl = S; ttl <= 86400 * S; ttl += ttl / 3) {
-        struct hf_span span = {ttl};
+        struct hf_duration duration = {ttl};
 
-        assert_true(
-            hf_deadline_grace_fits(span, hf_deadline_default_grace(span)));
+        assert_true(hf_deadline_grace_fits(
+            duration, hf_deadline_default_grace(duration)));
     }
 }
 
@@ -146,9 +146,9 @@ renewal_comes_before_the_term_and_the_term_before_the_kill(void **state)
 {
     (void)state;
     for (int64_t ttl = S; ttl <= 86400 * S; ttl += ttl / 3) {
-        struct hf_span span = {ttl};
+        struct hf_duration duration = {ttl};
         struct hf_deadline deadline =
-            deadline_of(S, ttl, hf_deadline_default_grace(span).ns);
+            deadline_of(S, ttl, hf_deadline_default_grace(duration).ns);
 
         assert_true(hf_deadline_renew_at(&deadline).ns <
                     hf_deadline_term_at(&deadline).ns);

@@ -11,22 +11,22 @@
 static void reads(const char *text, int64_t wanted)
 {
     struct hf_error error = {.text = ""};
-    struct hf_span span = {-7};
+    struct hf_duration duration = {-7};
 
-    if (hf_duration_parse(text, &span, &error))
+    if (hf_duration_parse(text, &duration, &error))
         fail_msg("%s", error.text);
-    if (span.ns != wanted)
-        fail_msg("\"%s\" is read as %lld ns", text, (long long)span.ns);
+    if (duration.ns != wanted)
+        fail_msg("\"%s\" is read as %lld ns", text, (long long)duration.ns);
 }
 
 static void refuses(const char *text, const char *why)
 {
     struct hf_error error = {.text = ""};
-    struct hf_span span = {-7};
+    struct hf_duration duration = {-7};
 
-    if (hf_duration_parse(text, &span, &error) != HF_ERR_USAGE)
-        fail_msg("\"%s\" is read as %lld ns", text, (long long)span.ns);
-    assert_true(span.ns == -7);
+    if (hf_duration_parse(text, &duration, &error) != HF_ERR_USAGE)
+        fail_msg("\"%s\" is read as %lld ns", text, (long long)duration.ns);
+    assert_true(duration.ns == -7);
     if (!strstr(error.text, why) || error.text[0] != '"')
         fail_msg("\"%s\": %s", text, error.text);
 }
@@ -124,10 +124,11 @@ static void too_long_a_time_is_refused(void **state)
 
 static void prints(int64_t ns, const char *wanted)
 {
-    assert_string_equal(hf_duration_print((struct hf_span){ns}).text, wanted);
+    assert_string_equal(hf_duration_print((struct hf_duration){ns}).text,
+                        wanted);
 }
 
-static void spans_are_printed_as_short_as_they_go(void **state)
+static void durations_are_printed_as_short_as_they_go(void **state)
 {
     (void)state;
     prints(0, "0s");
@@ -173,7 +174,7 @@ static void what_is_printed_reads_back_the_same(void **state)
         if (i % 7 == 0)
             ns -= ns % S;
         if (ns != INT64_MAX)
-            reads(hf_duration_print((struct hf_span){ns}).text, ns);
+            reads(hf_duration_print((struct hf_duration){ns}).text, ns);
     }
 }
 
@@ -186,7 +187,7 @@ int main(void)
         cmocka_unit_test(fractions_are_exact_and_rounded_up),
         cmocka_unit_test(invalid_durations_are_refused),
         cmocka_unit_test(too_long_a_time_is_refused),
-        cmocka_unit_test(spans_are_printed_as_short_as_they_go),
+        cmocka_unit_test(durations_are_printed_as_short_as_they_go),
         cmocka_unit_test(what_is_printed_reads_back_the_same),
     };
 

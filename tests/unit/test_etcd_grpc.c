@@ -341,7 +341,7 @@ static int setup(void **state)
     assert_int_equal(dialer->endpoints.count, 2);
     bench->grpc = hf_grpc_new(dialer);
     assert_non_null(bench->grpc);
-    bench->now = hf_time_add(bench->now, hf_span_ms(1000));
+    bench->now = hf_time_add(bench->now, hf_duration_ms(1000));
     *state = bench;
     return 0;
 }
@@ -380,7 +380,7 @@ static void connect_to(struct bench *bench, int peer)
                                        !bench->peers[peer].session);
          i++) {
         assert_null(turn(bench));
-        bench->now = hf_time_add(bench->now, hf_span_ms(1));
+        bench->now = hf_time_add(bench->now, hf_duration_ms(1));
     }
     assert_true(hf_grpc_connection(bench->grpc) > 0);
     assert_non_null(bench->peers[peer].session);
@@ -389,7 +389,7 @@ static void connect_to(struct bench *bench, int peer)
 static void pass(struct bench *bench, int64_t ms)
 {
     for (; ms > 0; ms -= 100) {
-        bench->now = hf_time_add(bench->now, hf_span_ms(100));
+        bench->now = hf_time_add(bench->now, hf_duration_ms(100));
         for (int i = 0; i < 3; i++)
             assert_null(turn(bench));
     }
@@ -542,7 +542,7 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
      */
     for (int i = 0; i < ROUNDS_MAX && !bench->grpc->search.winner; i++)
         assert_null(turn(bench));
-    bench->now = hf_time_add(bench->now, hf_span_ms(200));
+    bench->now = hf_time_add(bench->now, hf_duration_ms(200));
     wait_for(bench, &call);
     assert_int_equal(call.end, HF_RPC_LOST);
     hf_rpc_clear(&call);
@@ -655,7 +655,7 @@ static void a_new_leader_ends_old_calls_but_not_the_connection(void **state)
     answer_the_first(bench, &call);
     start_slow(bench, &call, 1000);
     bench->peers[0].term = 2;
-    bench->now = hf_time_add(bench->now, hf_span_ms(200));
+    bench->now = hf_time_add(bench->now, hf_duration_ms(200));
     wait_for(bench, &call);
     assert_int_equal(call.end, HF_RPC_LOST);
     assert_non_null(strstr(call.why, "the leader changed"));
@@ -670,7 +670,7 @@ static void a_call_that_is_never_answered_ends_alone(void **state)
 
     bench->peers[0].term = 1;
     start_slow(bench, &call, 29900);
-    bench->now = hf_time_add(bench->now, hf_span_ms(100));
+    bench->now = hf_time_add(bench->now, hf_duration_ms(100));
     wait_for(bench, &call);
     assert_int_equal(call.end, HF_RPC_LOST);
     assert_int_equal(hf_grpc_connection(bench->grpc), 1);
@@ -753,13 +753,13 @@ static void a_peer_that_answers_no_ping_is_left(void **state)
 
     connect_to(bench, 0);
     pass(bench, 1000); /* Let both sides finish exchanging their SETTINGS. */
-    bench->now = hf_time_add(bench->now, hf_span_ms(10000));
+    bench->now = hf_time_add(bench->now, hf_duration_ms(10000));
     /* This call sends the ping. */
     assert_null(hf_grpc_next(bench->grpc, bench->now));
-    bench->now = hf_time_add(bench->now, hf_span_ms(4900));
+    bench->now = hf_time_add(bench->now, hf_duration_ms(4900));
     assert_null(hf_grpc_next(bench->grpc, bench->now));
     assert_true(hf_grpc_connection(bench->grpc) > 0);
-    bench->now = hf_time_add(bench->now, hf_span_ms(200));
+    bench->now = hf_time_add(bench->now, hf_duration_ms(200));
     assert_null(hf_grpc_next(bench->grpc, bench->now));
     assert_int_equal(hf_grpc_connection(bench->grpc), 0);
     connect_to(bench, 1);

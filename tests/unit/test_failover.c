@@ -65,7 +65,7 @@ static const struct hf_wall wall;
 
 static struct hf_time now(void)
 {
-    return (struct hf_time){hf_span_ms(world.now).ns};
+    return (struct hf_time){hf_duration_ms(world.now).ns};
 }
 
 static struct hf_time read_clock(struct hf_sys *sys)
@@ -97,7 +97,7 @@ static void net_submit(struct hf_http_client *http, struct hf_http_call *call,
     flight->due += world.extra_delays[call->address];
     if (is(call, "POST", "/locks/") && world.now < world.free_at &&
         world.requests[call->address] > 1)
-        flight->due += hf_span_to_ms_up(hf_wire_poll_span(world.ttl));
+        flight->due += hf_duration_to_ms_up(hf_wire_poll_duration(world.ttl));
     call->conn = flight;
     call->is_sent = world.faults[call->address] != REFUSES;
     world.requests[call->address] += !is(call, "GET", "/healthz");
@@ -160,7 +160,7 @@ static void arrive(struct flight *flight)
     } else if (fault == OVERLOADED) {
         assert_int_equal(
             hf_wire_add_problem(&full, &call->status, &call->answer), 0);
-        call->retry_after = hf_span_ms(3000);
+        call->retry_after = hf_duration_ms(3000);
     } else if (fault == OLD_CERTIFICATE) {
         call->status = 401;
         assert_int_equal(
@@ -240,8 +240,8 @@ static void begin(size_t addresses, int64_t ttl)
 
 static void sleep_until(int64_t until)
 {
-    int64_t wake = hf_span_to_ms_up(
-        (struct hf_span){hf_session_wake_at(world.session).ns});
+    int64_t wake = hf_duration_to_ms_up(
+        (struct hf_duration){hf_session_wake_at(world.session).ns});
 
     for (size_t i = 0; i < CALLS_MAX; i++) {
         if (world.flights[i].call && world.flights[i].due < wake)
@@ -278,7 +278,7 @@ static enum hf_session_event run(int64_t span)
          * last renewal that was answered, never from a later attempt to renew.
          */
         assert_true(hf_session_deadline(world.session)->sent_at.ns <=
-                    hf_span_ms(world.renewed_at).ns);
+                    hf_duration_ms(world.renewed_at).ns);
     }
     return HF_SESSION_NO_EVENT;
 }
@@ -683,8 +683,8 @@ static void two_slow_handshakes_do_not_delay_the_third_attempt(void **state)
 
 static void every_address_is_tried_before_the_request_times_out(void **state)
 {
-    const struct hf_retry_plan plan = {.timeout = hf_span_ms(25000),
-                                       .hedge_after = hf_span_ms(4000)};
+    const struct hf_retry_plan plan = {.timeout = hf_duration_ms(25000),
+                                       .hedge_after = hf_duration_ms(4000)};
 
     (void)state;
     for (size_t count = 3; count <= HF_ADDRESSES_MAX; count++) {
@@ -705,7 +705,7 @@ static void every_address_is_tried_before_the_request_times_out(void **state)
 static void the_backoff_doubles_and_has_jitter(void **state)
 {
     uint64_t random = 0;
-    struct hf_span late = hf_retry_backoff(1000, &random);
+    struct hf_duration late = hf_retry_backoff(1000, &random);
 
     (void)state;
     assert_in_range(late.ns / 1000000, 1000, 2000);

@@ -407,12 +407,13 @@ static void no_failure_lets_a_holder_read_without_its_claim(void **state)
 }
 
 static int lock_without_waiting(struct hf_sys *sys, int fd,
-                                enum hf_lock_mode mode, struct hf_span limit)
+                                enum hf_lock_mode mode,
+                                struct hf_duration limit)
 {
     struct sys_fake *fake = (struct sys_fake *)sys;
 
     (void)limit;
-    return fake->real.lock(&fake->real, fd, mode, hf_span_ms(0));
+    return fake->real.lock(&fake->real, fd, mode, hf_duration_ms(0));
 }
 
 static void a_claim_that_is_blocked_names_the_process(void **state)

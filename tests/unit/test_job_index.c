@@ -90,7 +90,7 @@ static void begin(const char *indexed, const char *stored)
     ask(&open);
     (void)exchange_record(indexed);
     ask(&list);
-    load_pass(&load, hf_span_ms(100));
+    load_pass(&load, hf_duration_ms(100));
     assert_int_equal(list.answer, HF_ANSWER_DONE);
     hf_request_clear(&list);
     /* After this change the loader pauses, and no more time passes. */

@@ -189,13 +189,13 @@ static void an_age_needs_no_clock_of_another_host(void **state)
     assert_non_null(remote);
     get_key(bed, &open, &acquire);
     assert_int_equal(age_ms(bed, bed->transport), 0);
-    sys_fake_pass(&bed->fake, hf_span_ms(5000));
+    sys_fake_pass(&bed->fake, hf_duration_ms(5000));
     /* Step the wall clock forward by an hour. */
-    bed->fake.wall.ns += hf_span_ms(3600000).ns;
+    bed->fake.wall.ns += hf_duration_ms(3600000).ns;
     assert_int_equal(age_ms(bed, bed->transport), 5000);
     assert_int_equal(age_ms(bed, reader), 5000);
     assert_int_equal(age_ms(bed, remote), 3605000);
-    bed->fake.wall.ns -= hf_span_ms(2 * 3600000).ns;
+    bed->fake.wall.ns -= hf_duration_ms(2 * 3600000).ns;
     assert_int_equal(age_ms(bed, bed->transport), 5000);
     assert_int_equal(age_ms(bed, remote), 0);
     hf_request_clear(&acquire);

@@ -75,11 +75,11 @@ static void waits_are_lengths_of_time_or_forever(void **state)
 
     (void)state;
     read_words(WORDS("-w", "1h30m", "true"), &options, &error);
-    assert_int_equal(options.wait.span.ns, INT64_C(5400000000000));
+    assert_int_equal(options.wait.duration.ns, INT64_C(5400000000000));
     read_words(WORDS("-w0.5", "true"), &options, &error);
-    assert_int_equal(options.wait.span.ns, 500000000);
+    assert_int_equal(options.wait.duration.ns, 500000000);
     read_words(WORDS("--timeout=forever", "true"), &options, &error);
-    assert_int_equal(options.wait.span.ns, INT64_MAX);
+    assert_int_equal(options.wait.duration.ns, INT64_MAX);
     assert_int_equal(
         read_words(WORDS("--ttl=forever", "true"), &options, &error),
         HF_ERR_USAGE);

@@ -187,8 +187,8 @@ static struct scenario play(struct scenario scenario)
     const struct lockrun_options options = {
         .class_name = "default",
         .mode = HF_EXCLUSIVE,
-        .ttl = {.is_given = true, .span = hf_span_ms(TTL_MS)},
-        .wait = {.is_given = true, .span = hf_span_ms(WAIT_MS)},
+        .ttl = {.is_given = true, .duration = hf_duration_ms(TTL_MS)},
+        .wait = {.is_given = true, .duration = hf_duration_ms(WAIT_MS)},
         .slots = {.is_given = scenario.has_slot, .number = scenario.has_slot},
         .restarts = scenario.restarts,
     };
@@ -197,7 +197,7 @@ static struct scenario play(struct scenario scenario)
     scenario.transport.ops = &ops;
     fsm_init(&fsm, &options);
     while (scenario.now_ms < END_MS && !scenario.did[ACTION_FINISH]) {
-        int64_t ns = hf_span_ms(scenario.now_ms).ns + 1;
+        int64_t ns = hf_duration_ms(scenario.now_ms).ns + 1;
 
         fsm_set_time(&fsm, (struct hf_time){ns}, (struct hf_wall){ns});
         perform(&scenario, &fsm, fsm_next(&fsm));

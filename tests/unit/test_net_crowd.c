@@ -93,7 +93,7 @@ static void the_least_important_connection_is_closed_first(void **state)
         net_lab_received(fds[2], text),
         REFUSED("503", "overloaded", "too many clients are waiting") "|end");
     assert_true(is_open(fds[0]) && is_open(fds[1]) && is_open(fds[3]));
-    lab->now = hf_time_add(lab->now, hf_span_ms(1000));
+    lab->now = hf_time_add(lab->now, hf_duration_ms(1000));
     fds[2] = net_lab_connect(lab);
     net_lab_quiet(lab);
     assert_string_equal(net_lab_received(fds[8], text), "end");
@@ -183,7 +183,7 @@ static void a_new_client_queues_if_no_connection_can_be_closed(void **state)
     net_lab_answer(lab, exchange, "");
     net_lab_quiet(lab);
     /* One connection is idle now, so it can be closed for the queued client. */
-    lab->now = hf_time_add(lab->now, hf_span_ms(100));
+    lab->now = hf_time_add(lab->now, hf_duration_ms(100));
     (void)net_lab_request(lab, "GET /a");
     assert_string_equal(net_lab_received(fds[7], text), "200 |end");
     for (int i = 0; i < 9; i++)

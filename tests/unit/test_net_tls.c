@@ -704,7 +704,7 @@ static void L31_a_long_queue_is_served_from_its_end(void **state)
 
     (void)state;
     queue_hellos(clients, conns, QUEUED);
-    lab.now = hf_time_add(lab.now, hf_span_ms(5000));
+    lab.now = hf_time_add(lab.now, hf_duration_ms(5000));
     assert_null(slow_turn());
     assert_int_equal(unread_bytes(conns[QUEUED - 1]), 0);
     assert_true(unread_bytes(conns[0]) > 0);

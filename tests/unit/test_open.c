@@ -151,14 +151,14 @@ static void a_service_that_does_not_answer_is_given_up(void **state)
 
     (void)state;
     sys_fake_init(&fake);
-    fake.tick = hf_span_ms(1000);
+    fake.tick = hf_duration_ms(1000);
     start = fake.sys.steady(&fake.sys);
     assert_int_equal(hf_call(&fake.sys, &mute.transport, &request, &error),
                      HF_ERR_UNAVAILABLE);
     assert_string_equal(error.text,
                         "the lock store did not answer within 30 s");
     assert_null(mute.submitted);
-    assert_true(hf_time_reached(hf_time_add(start, hf_span_ms(30000)),
+    assert_true(hf_time_reached(hf_time_add(start, hf_duration_ms(30000)),
                                 fake.sys.steady(&fake.sys)));
     /* The caller may pass NULL instead of a struct hf_error. */
     assert_int_equal(hf_call(&fake.sys, &mute.transport, &request, NULL),

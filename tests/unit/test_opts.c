@@ -123,7 +123,7 @@ static void each_kind_is_read(void **state)
     assert_true(line.run.is_verbose);
     assert_int_equal(line.run.is_shared, 1);
     assert_true(line.run.wait.is_given);
-    assert_true(line.run.wait.span.ns == INT64_C(1500000000));
+    assert_true(line.run.wait.duration.ns == INT64_C(1500000000));
     assert_true(line.run.status.is_given);
     assert_int_equal(line.run.status.number, 7);
     assert_string_equal(line.run.key, "a/b");
@@ -143,7 +143,7 @@ static void the_last_one_given_wins(void **state)
     (void)state;
     run_takes(&line, WORDS("-s", "-x", "-w1", "-w", "2"));
     assert_int_equal(line.run.is_shared, 0);
-    assert_true(line.run.wait.span.ns == INT64_C(2000000000));
+    assert_true(line.run.wait.duration.ns == INT64_C(2000000000));
     run_takes(&line, WORDS("-e", "-s"));
     assert_int_equal(line.run.is_shared, 1);
 }
@@ -164,7 +164,7 @@ static void values_may_be_joined_or_separate(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
         run_takes(&line, forms[i]);
-        assert_true(line.run.wait.span.ns == INT64_C(90000000000));
+        assert_true(line.run.wait.duration.ns == INT64_C(90000000000));
         operands_are(&line, WORDS("x"));
     }
 }
@@ -282,10 +282,10 @@ static void forever_is_taken_where_the_row_allows_it(void **state)
     (void)state;
     run_takes(&line, WORDS("-w", "forever"));
     assert_true(line.run.wait.is_given);
-    assert_true(line.run.wait.span.ns == INT64_MAX);
+    assert_true(line.run.wait.duration.ns == INT64_MAX);
     run_takes(&line, WORDS("-w0"));
     assert_true(line.run.wait.is_given);
-    assert_true(line.run.wait.span.ns == 0);
+    assert_true(line.run.wait.duration.ns == 0);
 }
 
 static void wrong_numbers_are_refused(void **state)

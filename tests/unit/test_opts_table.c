@@ -401,7 +401,7 @@ static void faults_of_a_row_are_found(void **state)
     row.kind = row.member_kind = HF_OPT_KIND_NUMBER;
     row.argument = "N";
     finds_row(row, "do not match the kind");
-    row.kind = row.member_kind = HF_OPT_KIND_SPAN;
+    row.kind = row.member_kind = HF_OPT_KIND_DURATION;
     row.least = 2;
     row.most = 1;
     finds_row(row, "do not match the kind");

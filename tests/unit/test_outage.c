@@ -133,7 +133,8 @@ static void an_etcd_that_answers_but_must_not_be_used_is_no_outage(void **state)
     static const enum hf_err troubles[] = {HF_ERR_NOSPACE, HF_ERR_SUSPENDED,
                                            HF_ERR_UNAVAILABLE};
     static const struct shard shard;
-    struct hf_time later = hf_time_add(shard.connected_at, hf_span_ms(60000));
+    struct hf_time later =
+        hf_time_add(shard.connected_at, hf_duration_ms(60000));
     struct hf_error error;
 
     (void)state;

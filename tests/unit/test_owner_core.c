@@ -65,7 +65,7 @@ static void pass_ms(struct owner_lab *lab, struct hf_transport *transport,
                     int64_t ms)
 {
     for (; ms > 0; ms -= 200) {
-        sys_fake_pass(&lab->fake, hf_span_ms(200));
+        sys_fake_pass(&lab->fake, hf_duration_ms(200));
         assert_null(
             transport->ops->next(transport, lab->fake.steady, lab->fake.wall));
     }

@@ -75,9 +75,9 @@ static void leases_get_their_full_ttl_after_a_restart(void **state)
     (void)owner_put(lab, "k", owner_grant(lab, OWNER_TTL_MS));
     owner_pass_ms(lab, OWNER_TTL_MS - 1000);
     owner_close(lab);
-    sys_fake_pass(&lab->fake, hf_span_ms(3 * OWNER_TTL_MS));
+    sys_fake_pass(&lab->fake, hf_duration_ms(3 * OWNER_TTL_MS));
     owner_open(lab);
-    sys_fake_pass(&lab->fake, hf_span_ms(3 * OWNER_TTL_MS));
+    sys_fake_pass(&lab->fake, hf_duration_ms(3 * OWNER_TTL_MS));
     owner_pass_ms(lab, OWNER_TTL_MS - 100);
     assert_true(owner_has(lab, "k"));
     owner_pass_ms(lab, 200);
@@ -124,13 +124,13 @@ static void a_stopped_process_ends_no_lease(void **state)
      * TTL of 1 s. The store must notice even such a short suspension, and not
      * let the lease expire because of it.
      */
-    sys_fake_pass(&lab->fake, hf_span_ms(950));
+    sys_fake_pass(&lab->fake, hf_duration_ms(950));
     owner_pass_ms(lab, 900);
     assert_true(owner_has(lab, "brief"));
     owner_pass_ms(lab, 200);
     assert_false(owner_has(lab, "brief"));
     owner_pass_ms(lab, OWNER_TTL_MS - 3000);
-    sys_fake_pass(&lab->fake, hf_span_ms(60 * OWNER_TTL_MS));
+    sys_fake_pass(&lab->fake, hf_duration_ms(60 * OWNER_TTL_MS));
     owner_pass_ms(lab, OWNER_TTL_MS - 100);
     assert_true(owner_renew(lab, lease));
     assert_true(owner_has(lab, "k"));
@@ -150,7 +150,7 @@ static void a_process_that_is_always_slow_ends_leases(void **state)
     owner_open(lab);
     (void)owner_put(lab, "k", owner_grant(lab, OWNER_TTL_MS));
     for (int i = 0; i < 60; i++) {
-        sys_fake_pass(&lab->fake, hf_span_ms(1500));
+        sys_fake_pass(&lab->fake, hf_duration_ms(1500));
         (void)hf_store_next(lab->store, lab->fake.steady);
     }
     assert_false(owner_has(lab, "k"));
@@ -378,7 +378,7 @@ static uint64_t lose_a_key(struct owner_lab *lab, bool while_it_runs)
     if (!while_it_runs)
         owner_open(lab);
     revision = owner_put(lab, "lost", owner_grant(lab, OWNER_TTL_MS));
-    sys_fake_pass(&lab->fake, hf_span_ms(1000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(1000));
     return revision;
 }
 
@@ -397,7 +397,7 @@ static void an_older_copy_is_noticed(void **state)
             assert_true(owner_has(lab, "known"));
             before = expect_pause(lab, before);
             owner_close(lab);
-            sys_fake_pass(&lab->fake, hf_span_ms(1000));
+            sys_fake_pass(&lab->fake, hf_duration_ms(1000));
         }
         owner_empty(owner_data(lab));
     }
@@ -445,7 +445,7 @@ static void put_in_log(struct owner_lab *lab, const char *key)
         kill(getpid(), SIGKILL);
     }
     assert_int_equal(waitpid(child, NULL, 0), child);
-    sys_fake_pass(&lab->fake, hf_span_ms(1000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(1000));
 }
 
 /*
@@ -698,8 +698,8 @@ static void expect_refusal(struct owner_lab *lab, enum hf_err code,
 static void the_stores_refuse_each_other(void **state)
 {
     struct owner_lab *lab = *state;
-    const struct hf_sqlite_options options = {.path = lab->path,
-                                              .lock_limit = hf_span_ms(1000)};
+    const struct hf_sqlite_options options = {
+        .path = lab->path, .lock_limit = hf_duration_ms(1000)};
     struct hf_store *store;
 
     owner_open(lab);

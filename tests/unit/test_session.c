@@ -30,7 +30,7 @@ struct script {
     struct hf_time block_until;
     struct hf_time now;
     /* How long script_next blocks before it returns an answer. */
-    struct hf_span stands_for;
+    struct hf_duration stands_for;
     /* The latest time that was passed to the transport or returned from it. */
     struct hf_time latest;
 };
@@ -246,7 +246,7 @@ static void time_spent_in_a_call_counts_afterwards(void **state)
 
     (void)state;
     script_init(&script, true);
-    script.stands_for = hf_span_ms(5);
+    script.stands_for = hf_duration_ms(5);
     session = hf_session_new(&script.transport, &options);
     assert_int_equal(at(&script, session, 0), HF_SESSION_READY);
     hf_session_acquire(session, &want, script.latest, wall);
@@ -257,7 +257,7 @@ static void time_spent_in_a_call_counts_afterwards(void **state)
         HF_ERR_OK);
     assert_true(script.latest.ns == 20000000);
     /* Let a renewal block until after the deadline. */
-    script.stands_for = hf_span_ms(7000);
+    script.stands_for = hf_duration_ms(7000);
     script.renewal = HF_ANSWER_FAILED;
     assert_int_equal(at(&script, session, 2005), HF_SESSION_DOUBT);
     assert_true(script.latest.ns == INT64_C(9005000000));
@@ -433,7 +433,7 @@ static void after_a_stall_a_local_holder_asks_the_store_first(void **state)
      */
     assert_int_equal(at(&script, session, 20000), HF_SESSION_RENEWED);
     /* The stall is measured from when the renewal was due, at 2 s. */
-    assert_int_equal(hf_session_stall(session).ns, hf_span_ms(18000).ns);
+    assert_int_equal(hf_session_stall(session).ns, hf_duration_ms(18000).ns);
     assert_false(hf_session_is_lost(session));
     /* This time somebody has taken the key, so the job gets SIGKILL at once. */
     script.stands = false;

@@ -38,7 +38,7 @@ static void end(struct scene *scene)
 
 static void pass_ms(struct scene *scene, int64_t ms)
 {
-    scene->now = hf_time_add(scene->now, hf_span_ms(ms));
+    scene->now = hf_time_add(scene->now, hf_duration_ms(ms));
     hf_sim_world_advance(scene->world, scene->now);
 }
 

@@ -229,7 +229,7 @@ static void lose_it(struct lab *lab, struct hf_store *store, hf_lease_id lease)
 {
     struct hf_store *other = lab_open(lab);
 
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 2000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS + 2000));
     assert_true(lab_take(lab, other, "one", 0));
     assert_int_equal(lab_release(lab, other, "one"), HF_OUTCOME_COMMITTED);
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
@@ -292,7 +292,7 @@ static void the_process_may_die_during_a_repair(void **state)
         bool was_cut;
 
         assert_true(lab_take(lab, holder, "held", lease));
-        sys_fake_pass(&lab->fake, hf_span_ms(1000));
+        sys_fake_pass(&lab->fake, hf_duration_ms(1000));
         lab_scribble(lab->path, 0, "rubbish", 7);
         sys_fake_die(&lab->fake, FAKE_ANY, n);
         other = lab_try_open(lab);
@@ -420,7 +420,7 @@ static bool renew_after_cut_repair(struct lab *lab, struct hf_store *holder,
     lab_copy(lab->path, lab_file(lab, "-older"));
     (void)lab_put(lab, holder, "held", lease);
     lab_copy(lab->path, lab_file(lab, "-newer"));
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS + 1));
     lab_put_back(lab, "-older");
     was_cut = cut_repair(lab, n);
     lab_put_back(lab, "-newer");
@@ -608,7 +608,7 @@ static void half_a_repair_is_never_taken_for_a_whole_one(void **state)
 {
     struct lab *lab = newcomer.lab = *state;
     struct hf_sqlite_options options = {.path = lab->path,
-                                        .lock_limit = hf_span_ms(1000)};
+                                        .lock_limit = hf_duration_ms(1000)};
     struct hf_store *dying, *store;
     hf_lease_id lease;
 

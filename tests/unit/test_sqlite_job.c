@@ -135,11 +135,11 @@ static struct {
     hf_lease_id lease;
     int fd;
     int locks;
-    int (*lock)(struct hf_sys *, int, enum hf_lock_mode, struct hf_span);
+    int (*lock)(struct hf_sys *, int, enum hf_lock_mode, struct hf_duration);
 } late;
 
 static int lock_and_end_job(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                            struct hf_span limit)
+                            struct hf_duration limit)
 {
     /*
      * Each attempt of the other handle to take the key takes two file locks. So
@@ -168,7 +168,7 @@ the_next_holder_waits_for_a_running_job_but_not_forever(void **state)
     assert_true(lab_take(lab, holder, "late", lease));
     lab_phase(lab, holder, lease, HF_PHASE_STARTED, NULL);
     lab_phase(lab, holder, stuck, HF_PHASE_STARTED, NULL);
-    sys_fake_pass(&lab->fake, hf_span_ms(10 * TTL_MS));
+    sys_fake_pass(&lab->fake, hf_duration_ms(10 * TTL_MS));
     late.locks = 0;
     late.lock = lab->fake.sys.lock;
     lab->fake.sys.lock = lock_and_end_job;
@@ -186,7 +186,7 @@ the_next_holder_waits_for_a_running_job_but_not_forever(void **state)
  * key.
  */
 static int lock_and_renew(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                          struct hf_span limit)
+                          struct hf_duration limit)
 {
     bool has_ended;
 
@@ -210,7 +210,7 @@ the_guardian_is_told_until_a_renewal_that_the_key_is_wanted(void **state)
     late.lease = lab_grant_fd(lab, late.holder, TTL_MS, &late.fd);
     assert_true(lab_take(lab, late.holder, "held", late.lease));
     lab_phase(lab, late.holder, late.lease, HF_PHASE_STARTED, NULL);
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS + 1));
     must(!hf_sqlite_lease_has_ended(&lab->fake.sys, late.fd, &has_ended));
     assert_false(has_ended);
     late.locks = 0;
@@ -367,7 +367,7 @@ static void a_removed_cgroup_counts_as_empty(void **state)
 
     make_group(lab, &group, "holdfast-one");
     lab->fake.sys.pread = reads_no_device;
-    lab->fake.tick = hf_span_ms(500);
+    lab->fake.tick = hf_duration_ms(500);
     assert_true(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                                       &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
@@ -381,7 +381,7 @@ static void the_wait_for_an_empty_cgroup_is_limited(void **state)
     make_group(lab, &group, "holdfast-one");
     write_file(&group, "cgroup.events", "populated 1\nfrozen 0\n");
     /* Each reading of the clock uses up half of the time limit. */
-    lab->fake.tick = hf_span_ms(500);
+    lab->fake.tick = hf_duration_ms(500);
     assert_false(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                                        &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
@@ -413,7 +413,7 @@ static void a_repair_kills_the_job_of_an_expired_lease(void **state)
     assert_int_equal(
         lab_phase(lab, holder, lease, HF_PHASE_STARTED, group.path),
         HF_OUTCOME_COMMITTED);
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS + 1));
     assert_int_equal(truncate(lab->path, 0), 0);
     assert_true(lab_take(lab, other, "held", 0));
     assert_true(was_killed(&group));

@@ -251,11 +251,11 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
      * more TTL after another client first asks for the key. So the test may
      * have to wait twice.
      */
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS + 1));
     store = lab_open(lab);
     (void)lab_try_take(lab, store, "held", 0, &held, &token);
     if (!held) {
-        sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+        sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS + 1));
         token = lab_put(lab, store, "held", 0);
     }
     assert_true(token > board->token);

@@ -35,7 +35,7 @@ static void expect_no_open(struct lab *lab, enum hf_err code, const char *part)
 /* ---- file locks that do not work ---- */
 
 static int lock_nothing(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                        struct hf_span limit)
+                        struct hf_duration limit)
 {
     (void)sys;
     (void)fd;
@@ -53,7 +53,7 @@ static int try_nothing(struct hf_sys *sys, int fd, enum hf_lock_mode mode)
 }
 
 static int lock_fails(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                      struct hf_span limit)
+                      struct hf_duration limit)
 {
     (void)sys;
     (void)fd;
@@ -125,7 +125,7 @@ static void remote_file_systems_are_refused_by_name(void **state)
 static struct hf_store *open_for(struct lab *lab, int64_t limit_ms)
 {
     struct hf_sqlite_options options = {.path = lab->path,
-                                        .lock_limit = hf_span_ms(limit_ms)};
+                                        .lock_limit = hf_duration_ms(limit_ms)};
     struct hf_store *store = NULL;
 
     if (hf_sqlite_open(&lab->fake.sys, &options, &store, &lab->error))
@@ -181,7 +181,7 @@ static int busy_waits; /* how many more waits see a write to the database */
 static int waits;
 
 static int lock_behind_writers(struct hf_sys *sys, int fd,
-                               enum hf_lock_mode mode, struct hf_span limit)
+                               enum hf_lock_mode mode, struct hf_duration limit)
 {
     const struct timespec times[2] = {{0}, {.tv_sec = busy_waits}};
 
@@ -309,9 +309,9 @@ static void another_program_that_uses_sqlite_is_kept_out(void **state)
 static int64_t longest_wait_ms;
 
 static int note_limit(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                      struct hf_span limit)
+                      struct hf_duration limit)
 {
-    int64_t ms = hf_span_to_ms_up(limit);
+    int64_t ms = hf_duration_to_ms_up(limit);
 
     if (ms > longest_wait_ms)
         longest_wait_ms = ms;
@@ -320,7 +320,7 @@ static int note_limit(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
 
 /* Like note_limit, for a lock that can be had only by waiting. */
 static int note_limit_of_wait(struct hf_sys *sys, int fd,
-                              enum hf_lock_mode mode, struct hf_span limit)
+                              enum hf_lock_mode mode, struct hf_duration limit)
 {
     return limit.ns ? note_limit(sys, fd, mode, limit) : -ETIMEDOUT;
 }
@@ -332,7 +332,7 @@ static void a_request_waits_no_longer_than_it_may(void **state)
     struct hf_store_request request = {.kind = HF_STORE_TXN};
 
     request.block_until =
-        hf_time_add(lab->fake.sys.steady(&lab->fake.sys), hf_span_ms(70));
+        hf_time_add(lab->fake.sys.steady(&lab->fake.sys), hf_duration_ms(70));
     lab->fake.sys.lock = note_limit;
     longest_wait_ms = 0;
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_COMMITTED);
@@ -378,7 +378,7 @@ another_program_is_waited_for_as_long_as_the_store_lock(void **state)
     pid = lab_start(lab, lock_like_sqlite, NULL);
     began = real_ms();
     request.block_until =
-        hf_time_add(lab->fake.sys.steady(&lab->fake.sys), hf_span_ms(50));
+        hf_time_add(lab->fake.sys.steady(&lab->fake.sys), hf_duration_ms(50));
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_FAILED);
     assert_in_range(real_ms() - began, 30, 1900);
     began = real_ms();
@@ -396,7 +396,7 @@ another_program_is_waited_for_as_long_as_the_store_lock(void **state)
 static unsigned int store_lock_takings;
 
 static int count_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                      struct hf_span limit)
+                      struct hf_duration limit)
 {
     (void)limit;
     store_lock_takings++;

@@ -100,13 +100,13 @@ static void an_older_copy_knows_of_no_renewal_and_frees_nothing(void **state)
     struct hf_store *other;
 
     lab_copy(lab->path, lab_file(lab, "-copy"));
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS - 1000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS - 1000));
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     lab_copy(lab_file(lab, "-copy"), lab->path);
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS - 1000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS - 1000));
     other = lab_open(lab);
     assert_false(lab_take(lab, other, "held", 0));
-    sys_fake_pass(&lab->fake, hf_span_ms(2000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(2000));
     assert_true(lab_take(lab, other, "held", 0));
     lab_close(other);
     lab_close(holder);
@@ -442,7 +442,7 @@ static void check_epoch_after_all_is_lost(struct lab *lab, bool holder_is_first)
     struct hf_store *other;
 
     assert_int_equal(lab_bring_epoch(lab, holder, 7), HF_OUTCOME_COMMITTED);
-    sys_fake_pass(&lab->fake, hf_span_ms(10));
+    sys_fake_pass(&lab->fake, hf_duration_ms(10));
     wipe_state(lab);
     lab_remove_tree(lab_file(lab, ".run"));
     if (!holder_is_first)
@@ -531,10 +531,10 @@ static void nobody_reclaims_after_the_end_of_the_lease(void **state)
     wipe_state(lab);
     lab_remove_tree(lab_file(lab, ".run"));
     (void)lab_revision(lab, other);
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS - 1));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS - 1));
     assert_int_equal(lab_try_take(lab, other, "free", 0, NULL, NULL),
                      HF_OUTCOME_FAILED);
-    sys_fake_pass(&lab->fake, hf_span_ms(1));
+    sys_fake_pass(&lab->fake, hf_duration_ms(1));
     assert_true(lab_take(lab, other, "free", 0));
     assert_false(lab_exists(lab, holder, "held"));
     lab_close(other);
@@ -560,15 +560,15 @@ static void a_renewal_outlasts_its_session_file(void **state)
         snprintf(name, sizeof(name), ".run/s-%016llx",
                  (unsigned long long)lease);
         lab_copy(lab_file(lab, name), lab_file(lab, "-copy"));
-        sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS - 1));
+        sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS - 1));
         assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
         if (way > 0)
             assert_int_equal(unlink(lab_file(lab, name)), 0);
         if (way < 2)
             lab_copy(lab_file(lab, "-copy"), lab_file(lab, name));
-        sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS - 1));
+        sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS - 1));
         assert_false(lab_take(lab, other, "held", 0));
-        sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS));
+        sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS));
         assert_true(lab_take(lab, other, "held", 0));
         assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_REFUSED);
         assert_int_equal(lab_release(lab, other, "held"), HF_OUTCOME_COMMITTED);

@@ -92,7 +92,7 @@ static hf_lease_id lease_of(struct lab *lab, struct hf_store *store)
 
 static void pass_ttl(struct lab *lab)
 {
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+    sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS + 1));
 }
 
 /* ---- processes ---- */

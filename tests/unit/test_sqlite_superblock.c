@@ -84,7 +84,7 @@ static void a_grant_syncs_nothing_while_the_bound_holds(void **state)
     sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0);
     for (int i = 0; i < 50; i++) {
         (void)job_alone(lab);
-        sys_fake_pass(&lab->fake, hf_span_ms(60000));
+        sys_fake_pass(&lab->fake, hf_duration_ms(60000));
     }
     assert_int_equal(lab->fake.count[FAKE_FSYNC], 0);
     assert_true(lab->fake.count[FAKE_PWRITE] > 0);
@@ -99,7 +99,7 @@ static void the_bound_is_raised_once_an_hour(void **state)
     for (int i = 0; i < 10 * 60; i++) {
         uint64_t revision;
 
-        sys_fake_pass(&lab->fake, hf_span_ms(60000));
+        sys_fake_pass(&lab->fake, hf_duration_ms(60000));
         revision = job_alone(lab);
         assert_true(revision <= read_superblock(lab).bound);
     }
@@ -294,11 +294,11 @@ static void a_trusted_clock_ahead_spares_the_epoch(void **state)
     uint64_t before;
 
     (void)job_alone(lab);
-    sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(3 * 3600 * 1000));
     before = job_alone(lab);
     lose_superblock(lab);
     reboot(lab);
-    sys_fake_pass(&lab->fake, hf_span_ms(60000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(60000));
     assert_int_equal(epoch(lab), 1);
     assert_true(job_alone(lab) > before);
 }
@@ -335,7 +335,7 @@ static void if_one_copy_of_the_superblock_is_torn_the_other_counts(void **state)
     uint64_t before;
 
     (void)job_alone(lab);
-    sys_fake_pass(&lab->fake, hf_span_ms(2 * 3600 * 1000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(2 * 3600 * 1000));
     before = job_alone(lab);
     for (int slot = 0; slot < 2; slot++) {
         lab_scribble(lab_file(lab, ".mark"), slot * SLOT_BYTES + 20,
@@ -357,13 +357,13 @@ static void a_superblock_that_cannot_be_raised_stops_no_job(void **state)
     uint64_t bound;
 
     (void)job(lab, store);
-    sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(3 * 3600 * 1000));
     before = job(lab, store);
     bound = read_superblock(lab).bound;
     for (int i = 0; i < 5; i++) {
         uint64_t next;
 
-        sys_fake_pass(&lab->fake, hf_span_ms(2 * 3600 * 1000));
+        sys_fake_pass(&lab->fake, hf_duration_ms(2 * 3600 * 1000));
         sys_fake_fail(&lab->fake, FAKE_FSYNC, 1, ENOSPC);
         next = lab_put(lab, store, "held", 0);
         assert_true(sys_fake_end(&lab->fake));
@@ -388,7 +388,7 @@ static void after_the_loss_of_everything_tokens_still_rise(void **state)
     uint64_t before = 0;
 
     (void)job_alone(lab);
-    sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
+    sys_fake_pass(&lab->fake, hf_duration_ms(3 * 3600 * 1000));
     for (int i = 0; i < 30; i++) {
         reboot(lab);
         before = job_alone(lab);
@@ -501,7 +501,7 @@ static void revisions_never_stand_still(void **state)
         before = job_alone(lab);
         for (size_t i = 0; i < 3; i++)
             lab_copy(lab_file(lab, files[i][1]), lab_file(lab, files[i][0]));
-        sys_fake_pass(&lab->fake, hf_span_ms(10));
+        sys_fake_pass(&lab->fake, hf_duration_ms(10));
         assert_true(job_alone(lab) > before);
     }
 }

@@ -159,7 +159,7 @@ static void check_group_store(struct lab *lab)
          * superblock. The store raises the upper bound for revisions about once
          * an hour.
          */
-        sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
+        sys_fake_pass(&lab->fake, hf_duration_ms(3 * 3600 * 1000));
     }
     assert_true(does(lab, THIRD, 0, is_denied));
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
@@ -356,7 +356,7 @@ static bool in_own_world(struct lab *lab)
 
 static struct hf_store *open_default(struct lab *lab)
 {
-    struct hf_sqlite_options options = {.lock_limit = hf_span_ms(5000)};
+    struct hf_sqlite_options options = {.lock_limit = hf_duration_ms(5000)};
     struct hf_store *store = NULL;
 
     if (hf_sqlite_open(&lab->fake.sys, &options, &store, &lab->error))

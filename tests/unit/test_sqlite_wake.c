@@ -122,7 +122,7 @@ static void a_writer_wakes_a_watcher(void **state)
 }
 
 static int lock_times_out(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
-                          struct hf_span limit)
+                          struct hf_duration limit)
 {
     (void)sys;
     (void)fd;
@@ -139,7 +139,7 @@ static void a_watcher_that_was_kept_out_is_woken_again(void **state)
     hf_lease_id lease = lab_grant(lab, waiter, TTL_MS);
     struct hf_store_request request;
     int (*lock)(struct hf_sys * sys, int fd, enum hf_lock_mode mode,
-                struct hf_span limit) = lab->fake.sys.lock;
+                struct hf_duration limit) = lab->fake.sys.lock;
 
     (void)lab_put(lab, waiter, "wait/a", lease);
     watch(lab, waiter, &request, "hold/a", lab_revision(lab, waiter));
@@ -150,7 +150,7 @@ static void a_watcher_that_was_kept_out_is_woken_again(void **state)
     lab->fake.sys.lock = lock;
     assert_int_equal(lab_renew(lab, waiter, lease), HF_OUTCOME_COMMITTED);
     /* Let time pass until the watcher's periodic poll. */
-    lab->fake.steady = hf_time_add(lab->fake.steady, hf_span_ms(2000));
+    lab->fake.steady = hf_time_add(lab->fake.steady, hf_duration_ms(2000));
     assert_null(next(lab, waiter));
     assert_int_equal(count_fifos(lab), 1);
     (void)lab_put(lab, writer, "hold/a", 0);
@@ -327,7 +327,7 @@ static void a_fifo_that_is_none_is_not_written_to(void **state)
              lab->path);
     assert_int_equal(system(command), 0);
     /* The watcher's periodic poll still finds the change. */
-    sys_fake_pass(&lab->fake, hf_span_ms(1300));
+    sys_fake_pass(&lab->fake, hf_duration_ms(1300));
     assert_ptr_equal(next(lab, waiter), &request);
     hf_store_request_clear(&request);
     (void)about;
@@ -524,7 +524,7 @@ static void free_crowd(struct waiter *crowd, int count)
 static void expect_round(struct lab *lab, struct waiter *crowd, int count,
                          unsigned transactions, const struct waiter *woken)
 {
-    lab->fake.steady = hf_time_add(lab->fake.steady, hf_span_ms(10000));
+    lab->fake.steady = hf_time_add(lab->fake.steady, hf_duration_ms(10000));
     sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0);
     for (struct waiter *waiter = crowd; waiter < crowd + count; waiter++) {
         if (!waiter->store)

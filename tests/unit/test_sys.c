@@ -335,13 +335,14 @@ static void several_shared_locks_are_possible(void **state)
     struct place *place = *state;
     struct hf_sys *sys = &place->sys;
 
-    assert_int_equal(sys->lock(sys, place->file, HF_LOCK_SHARED, hf_span_ms(1)),
-                     0);
     assert_int_equal(
-        sys->lock(sys, place->other, HF_LOCK_SHARED, hf_span_ms(1)), 0);
+        sys->lock(sys, place->file, HF_LOCK_SHARED, hf_duration_ms(1)), 0);
+    assert_int_equal(
+        sys->lock(sys, place->other, HF_LOCK_SHARED, hf_duration_ms(1)), 0);
     assert_int_equal(sys->try_lock(sys, place->other, HF_LOCK_EXCLUSIVE),
                      -EWOULDBLOCK);
-    assert_int_equal(sys->lock(sys, -1, HF_LOCK_SHARED, hf_span_ms(1)), -EBADF);
+    assert_int_equal(sys->lock(sys, -1, HF_LOCK_SHARED, hf_duration_ms(1)),
+                     -EBADF);
 }
 
 static volatile sig_atomic_t alarms;
@@ -372,16 +373,16 @@ static void loses(struct place *place)
     sigset_t mask_before;
     sigset_t mask_after;
     struct hf_time start;
-    struct hf_span passed;
+    struct hf_duration passed;
 
     sigaction(SIGALRM, NULL, &before);
     sigprocmask(SIG_BLOCK, NULL, &mask_before);
     start = sys->steady(sys);
     assert_int_equal(
-        sys->lock(sys, place->other, HF_LOCK_EXCLUSIVE, hf_span_ms(30)),
+        sys->lock(sys, place->other, HF_LOCK_EXCLUSIVE, hf_duration_ms(30)),
         -ETIMEDOUT);
     passed = hf_time_since(sys->steady(sys), start);
-    assert_true(passed.ns >= hf_span_ms(30).ns);
+    assert_true(passed.ns >= hf_duration_ms(30).ns);
     sigaction(SIGALRM, NULL, &after);
     sigprocmask(SIG_BLOCK, NULL, &mask_after);
     assert_ptr_equal(before.sa_handler, after.sa_handler);
@@ -402,10 +403,10 @@ static void a_wait_ends_at_its_limit_and_not_before(void **state)
     assert_int_equal(getitimer(ITIMER_REAL, &timer), 0);
     assert_true(timer.it_value.tv_sec == 0 && timer.it_value.tv_usec == 0);
     assert_int_equal(
-        sys->lock(sys, place->other, HF_LOCK_EXCLUSIVE, hf_span_ms(0)),
+        sys->lock(sys, place->other, HF_LOCK_EXCLUSIVE, hf_duration_ms(0)),
         -ETIMEDOUT);
     assert_int_equal(
-        sys->lock(sys, place->other, HF_LOCK_EXCLUSIVE, hf_span_ms(-5)),
+        sys->lock(sys, place->other, HF_LOCK_EXCLUSIVE, hf_duration_ms(-5)),
         -ETIMEDOUT);
 }
 
@@ -577,8 +578,8 @@ static void answer_signal(int signal)
         abort();
 }
 
-static void gets_it_once_it_is_free(struct place *place, struct hf_span limit,
-                                    int signal)
+static void gets_it_once_it_is_free(struct place *place,
+                                    struct hf_duration limit, int signal)
 {
     struct sigaction action = {.sa_handler = answer_signal};
     int status;
@@ -603,14 +604,14 @@ static void gets_it_once_it_is_free(struct place *place, struct hf_span limit,
 
 static void a_wait_ends_when_the_lock_is_let_go(void **state)
 {
-    gets_it_once_it_is_free(*state, hf_span_ms(60000), 0);
-    gets_it_once_it_is_free(*state, HF_SPAN_FOREVER, 0);
+    gets_it_once_it_is_free(*state, hf_duration_ms(60000), 0);
+    gets_it_once_it_is_free(*state, HF_DURATION_FOREVER, 0);
 }
 
 static void another_signal_does_not_end_the_wait(void **state)
 {
-    gets_it_once_it_is_free(*state, hf_span_ms(60000), SIGUSR1);
-    gets_it_once_it_is_free(*state, HF_SPAN_FOREVER, SIGUSR1);
+    gets_it_once_it_is_free(*state, hf_duration_ms(60000), SIGUSR1);
+    gets_it_once_it_is_free(*state, HF_DURATION_FOREVER, SIGUSR1);
 }
 
 #define IN_PLACE(test) cmocka_unit_test_setup_teardown(test, setup, teardown)

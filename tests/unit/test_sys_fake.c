@@ -59,12 +59,12 @@ static void clocks_stand_still_until_told_to_move(void **state)
     int64_t wall = sys->wall(sys).ns;
 
     assert_true(sys->steady(sys).ns == steady && sys->wall(sys).ns == wall);
-    sys_fake_pass(&place->fake, hf_span_ms(1500));
+    sys_fake_pass(&place->fake, hf_duration_ms(1500));
     assert_true(sys->steady(sys).ns == steady + 1500000000);
     assert_true(sys->wall(sys).ns == wall + 1500000000);
     place->fake.wall.ns = -5;
     assert_true(sys->wall(sys).ns == -5);
-    place->fake.tick = (struct hf_span){10};
+    place->fake.tick = (struct hf_duration){10};
     assert_true(sys->wall(sys).ns == 5);
     assert_true(sys->steady(sys).ns == steady + 1500000020);
     assert_true(sys->wall_is_trusted(sys));
@@ -118,7 +118,7 @@ static void call_each(struct place *place, int results[FAKE_CALLS])
     results[FAKE_LSTAT] = sys->lstat(sys, at, "f", &about);
     results[FAKE_FS_TYPE] = sys->fs_type(sys, fd, &type);
     results[FAKE_TRY_LOCK] = sys->try_lock(sys, fd, HF_LOCK_SHARED);
-    results[FAKE_LOCK] = sys->lock(sys, fd, HF_LOCK_SHARED, hf_span_ms(1));
+    results[FAKE_LOCK] = sys->lock(sys, fd, HF_LOCK_SHARED, hf_duration_ms(1));
     results[FAKE_UNLOCK] = sys->unlock(sys, fd);
     results[FAKE_RENAME] = sys->rename(sys, at, "f", at, "h");
     results[FAKE_UNLINK] =

@@ -67,14 +67,14 @@ enum { COMMITS_PER_JOB = 2, COMMITS_PER_WAIT = 2, COMMITS_PER_LOSING_TRY = 0 };
 
 /* A session is renewed after each third of its TTL (client/session/deadline.h).
  */
-static struct hf_span renewal_every(int64_t ttl_ms)
+static struct hf_duration renewal_every(int64_t ttl_ms)
 {
-    return (struct hf_span){hf_span_ms(ttl_ms).ns / 3};
+    return (struct hf_duration){hf_duration_ms(ttl_ms).ns / 3};
 }
 
 /* Appends the number of renewals per second, such as "0.050", for renewals at
  * the interval `every`. */
-static void rate_text(struct hf_buf *to, struct hf_span every)
+static void rate_text(struct hf_buf *to, struct hf_duration every)
 {
     int64_t milli = every.ns > 0 ? INT64_C(1000000000000) / every.ns : 0;
 
@@ -103,8 +103,8 @@ void class_cost_text(struct hf_buf *to, const struct hf_class *class)
         "dead holder  frees its key at once if a local store can prove its "
         "death,\n"
         "             otherwise after the TTL: %s by default, at most %s\n",
-        hf_duration_print(hf_span_ms(class->ttl_default_ms)).text,
-        hf_duration_print(hf_span_ms(class->ttl_max_ms)).text);
+        hf_duration_print(hf_duration_ms(class->ttl_default_ms)).text,
+        hf_duration_print(hf_duration_ms(class->ttl_max_ms)).text);
     (void)hf_buf_printf(
         to,
         "long TTL     fewer renewals, and jobs survive longer pauses; but "
@@ -112,10 +112,10 @@ void class_cost_text(struct hf_buf *to, const struct hf_class *class)
         "             whose death is not proved blocks the key for longer\n");
 }
 
-static void span_json(struct hf_json *json, const char *name,
-                      struct hf_span span)
+static void duration_json(struct hf_json *json, const char *name,
+                          struct hf_duration duration)
 {
-    hf_json_i64(json, name, hf_span_to_ms_up(span));
+    hf_json_i64(json, name, hf_duration_to_ms_up(duration));
 }
 
 void class_json(struct hf_json *json, const struct hf_class_reading *review)
@@ -141,8 +141,10 @@ void class_json(struct hf_json *json, const struct hf_class_reading *review)
     hf_json_u64(json, "commits_per_job", COMMITS_PER_JOB);
     hf_json_u64(json, "commits_per_wait", COMMITS_PER_WAIT);
     hf_json_u64(json, "commits_per_losing_try", COMMITS_PER_LOSING_TRY);
-    span_json(json, "renewal_every_ms", renewal_every(class->ttl_default_ms));
-    span_json(json, "renewal_every_least_ms", renewal_every(class->ttl_min_ms));
+    duration_json(json, "renewal_every_ms",
+                  renewal_every(class->ttl_default_ms));
+    duration_json(json, "renewal_every_least_ms",
+                  renewal_every(class->ttl_min_ms));
     hf_json_i64(json, "dead_free_proved_ms", 0);
     hf_json_i64(json, "dead_free_ms", class->ttl_default_ms);
     hf_json_i64(json, "dead_free_most_ms", class->ttl_max_ms);

@@ -62,7 +62,7 @@ struct cluster_config {
     struct cluster_config_server servers[CLUSTER_MEMBERS_MAX];
     struct cluster_config_member members[CLUSTER_MEMBERS_MAX];
     size_t member_count;
-    struct hf_span longest_ttl;
+    struct hf_duration longest_ttl;
     const char *start; /* the shell command that starts a member */
     const char *prefix;
     /* The files for TLS to etcd. Each of the three may be NULL. */

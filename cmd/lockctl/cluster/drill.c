@@ -235,9 +235,9 @@ static enum hf_err try_fence(struct drill *drill, struct hf_error *error)
     return status == hf_err_status(HF_ERR_STALE) ? HF_ERR_OK : error->code;
 }
 
-static int64_t ms_or(struct hf_opt_span option, int64_t default_ms)
+static int64_t ms_or(struct hf_opt_duration option, int64_t default_ms)
 {
-    return option.is_given ? option.span.ns / 1000000 : default_ms;
+    return option.is_given ? option.duration.ns / 1000000 : default_ms;
 }
 
 static int64_t lease_wait_ms(const struct drill *drill)

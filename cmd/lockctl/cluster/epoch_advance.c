@@ -30,7 +30,7 @@
 #include "cmd/lockctl/main.h"
 
 /* Time between two progress messages. */
-#define PROGRESS_EVERY hf_span_ms(5000)
+#define PROGRESS_EVERY hf_duration_ms(5000)
 /* The preview of what the advance would end lists no more holds than this. */
 enum { NAMED_MAX = 50 };
 
@@ -271,7 +271,7 @@ static enum hf_err check_left_out(const struct advancing *advancing,
 
 static void print_progress(struct lockctl *ctl, struct hf_time end)
 {
-    struct hf_span left = hf_time_since(end, ctl->sys.steady(&ctl->sys));
+    struct hf_duration left = hf_time_since(end, ctl->sys.steady(&ctl->sys));
 
     lockctl_note("sealed; %s left",
                  age_print(left.ns > 0 ? left.ns / 1000000 : 0).text);
@@ -288,7 +288,7 @@ static enum hf_err wait_for_lost_leases(const struct advancing *advancing,
 {
     struct hf_sys *sys = &advancing->ctl->sys;
     struct hf_time own_end =
-        hf_time_add(sys->steady(sys), hf_span_ms(advancing->own_wait_ms));
+        hf_time_add(sys->steady(sys), hf_duration_ms(advancing->own_wait_ms));
     struct hf_time next = hf_time_add(sys->steady(sys), PROGRESS_EVERY);
     struct hf_epoch_info now;
 
@@ -397,7 +397,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
                      "If this is interrupted, the store stays sealed: run it "
                      "again",
                      age_print(waits_ms).text);
-    end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(waits_ms));
+    end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_duration_ms(waits_ms));
     lockctl_close(ctl);
     if (reserve_next_epoch(advancing, end, error) ||
         lockctl_open(ctl, false, error) || call_advance(advancing, end, error))

@@ -43,7 +43,7 @@ enum { REVISIONS_PER_MS = 60 };
 #define REVISION_MOST (UINT64_C(1) << 47)
 /* How long we wait for the restored cluster. etcd reads its whole database
  * before it answers. */
-#define START_LIMIT hf_span_ms(300000)
+#define START_LIMIT hf_duration_ms(300000)
 /* The arbiter keeps the names of the servers here, separated by commas. */
 #define SERVERS_FILE "/var/lib/holdfast-arbiter/servers"
 

@@ -251,8 +251,8 @@ static enum hf_err take_once(struct command *command, struct hf_error *error)
 static enum hf_err take(struct command *command, struct hf_error *error)
 {
     struct hf_sys *sys = &command->ctl->sys;
-    struct hf_time end =
-        hf_time_add(sys->steady(sys), command->ctl->options.ready_wait.span);
+    struct hf_time end = hf_time_add(sys->steady(sys),
+                                     command->ctl->options.ready_wait.duration);
 
     while (take_once(command, error)) {
         if (hf_time_reached(end, sys->steady(sys)))

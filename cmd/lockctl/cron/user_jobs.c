@@ -127,7 +127,7 @@ static const char *why_unwatched(const struct search *search)
     if (search->call.is_conditional)
         return search->call.why.text;
     if (search->jobs->transport && options->expect_every.is_given &&
-        !options->expect_every.span.ns)
+        !options->expect_every.duration.ns)
         return "--expect-every is off";
     if (strlen(line->schedule) >= HF_SCHEDULE_SIZE ||
         !hf_schedule_digest(line->schedule))
@@ -146,8 +146,9 @@ static int64_t longest_delay_ms(const struct lockrun_options *options,
     int64_t wait_ms = class->wait_default_ms;
 
     if (options->wait.is_given)
-        wait_ms = MIN(options->wait.span.ns / 1000000, class->wait_max_ms);
-    return options->jitter.span.ns / 1000000 + (options->is_try ? 0 : wait_ms);
+        wait_ms = MIN(options->wait.duration.ns / 1000000, class->wait_max_ms);
+    return options->jitter.duration.ns / 1000000 +
+           (options->is_try ? 0 : wait_ms);
 }
 
 /* Errors: those with which lockrun would refuse the line. */

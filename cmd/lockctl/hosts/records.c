@@ -33,7 +33,7 @@ int lockctl_join_token_create(struct lockctl *ctl)
         options->count.is_given ? (uint32_t)options->count.number : 1;
     in->token.replaces = options->replaces;
     in->ttl_ms = options->max_age.is_given
-                     ? hf_span_to_ms_up(options->max_age.span)
+                     ? hf_duration_to_ms_up(options->max_age.duration)
                      : TTL_DEFAULT_MS;
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);

@@ -151,7 +151,8 @@ static struct history_run last_run(const struct history_job *job)
 
     if (last->result.ending) {
         run.end = last->token ? HF_EVENT_RELEASED : HF_EVENT_NOT_STARTED;
-        run.ended_ms = hf_sum_ns(last->who.since_wall_ms, last->result.ran_ms);
+        run.ended_ms =
+            hf_add_saturated(last->who.since_wall_ms, last->result.ran_ms);
     }
     return run;
 }

@@ -93,7 +93,7 @@ struct phrase lease_print(const struct hf_hold_info *info)
                          age_print(left).text);
     return phrase_of(left < 0 ? "%s, renewed %s ago, expired %s ago"
                               : "%s, renewed %s ago, expires in %s",
-                     hf_duration_print(hf_span_ms(info->lease_ttl_ms)).text,
+                     hf_duration_print(hf_duration_ms(info->lease_ttl_ms)).text,
                      age_print(since > 0 ? since : 0).text,
                      age_print(left < 0 ? -left : left).text);
 }

@@ -84,7 +84,7 @@ static _Noreturn void send_store(const struct lockctl *root, uid_t uid,
     const struct hf_open_options options = {
         .store = path,
         .read_only = true,
-        .lock_limit = hf_span_ms(SECONDS_MAX * 1000 / 2)};
+        .lock_limit = hf_duration_ms(SECONDS_MAX * 1000 / 2)};
     struct hf_error error = {.text = "cannot become that user"};
     struct head head = {.count = 0};
 
@@ -115,9 +115,10 @@ static bool receive(struct hf_sys *sys, int fd, struct hf_time until, void *to,
                     size_t size)
 {
     struct pollfd ready = {.fd = fd, .events = POLLIN};
-    struct hf_span left = hf_time_since(until, sys->steady(sys));
+    struct hf_duration left = hf_time_since(until, sys->steady(sys));
 
-    return left.ns > 0 && poll(&ready, 1, (int)hf_span_to_ms_up(left)) == 1 &&
+    return left.ns > 0 &&
+           poll(&ready, 1, (int)hf_duration_to_ms_up(left)) == 1 &&
            read(fd, to, size) == (ssize_t)size;
 }
 
@@ -231,7 +232,7 @@ static const char *receive_runs(struct hf_sys *sys, int fd, uid_t uid,
                                 struct head *head, struct history *history)
 {
     struct hf_time until =
-        hf_time_add(sys->steady(sys), hf_span_ms(SECONDS_MAX * 1000));
+        hf_time_add(sys->steady(sys), hf_duration_ms(SECONDS_MAX * 1000));
     struct history_run sent;
     struct history_run run;
 

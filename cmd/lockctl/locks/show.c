@@ -66,7 +66,7 @@ struct shown {
  */
 static int64_t deadline_ms(const struct hf_hold_info *info)
 {
-    struct hf_deadline deadline = {.ttl = hf_span_ms(info->lease_ttl_ms)};
+    struct hf_deadline deadline = {.ttl = hf_duration_ms(info->lease_ttl_ms)};
     int64_t gone_ms = info->lease_ttl_ms - info->lease_remaining_ms;
 
     return hf_deadline_kill_at(&deadline).ns / 1000000 - gone_ms;

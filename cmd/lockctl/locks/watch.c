@@ -37,7 +37,7 @@ static struct hf_utc_text time_text(const struct watching *watching,
                                     int64_t wall_ms)
 {
     struct lockctl *ctl = watching->ctl;
-    struct hf_wall wall = {hf_span_ms(wall_ms).ns};
+    struct hf_wall wall = {hf_duration_ms(wall_ms).ns};
 
     if (wall_ms == 0)
         wall = ctl->sys.wall(&ctl->sys);
@@ -204,9 +204,9 @@ static bool wait_for_events(struct watching *watching)
     struct hf_request *request = &watching->request;
 
     hf_call_begin(&ctl->sys, ctl->transport, request);
-    while (!hf_call_wait(
-        &ctl->sys, ctl->transport, request,
-        hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(READER_CHECK_MS)))) {
+    while (!hf_call_wait(&ctl->sys, ctl->transport, request,
+                         hf_time_add(ctl->sys.steady(&ctl->sys),
+                                     hf_duration_ms(READER_CHECK_MS)))) {
         if (!is_reader_gone())
             continue;
         hf_call_cancel(&ctl->sys, ctl->transport, request);

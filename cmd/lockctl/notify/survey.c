@@ -16,7 +16,7 @@
 #define CLUSTER_CHECKS                                                         \
     "majority seal members redundancy space records ca "                       \
     "etcd-ca etcd-server move"
-#define HEALTH_LIMIT hf_span_ms(5000)
+#define HEALTH_LIMIT hf_duration_ms(5000)
 
 enum {
     /* More outputs would not fit into a message. */

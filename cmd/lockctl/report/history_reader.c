@@ -53,7 +53,8 @@ static void set_result(struct history_run *run, struct hf_result result)
         result = (struct hf_result){.ending = HF_ENDING_UNKNOWN};
     run->info.result = result;
     if (result.ending && !run->ended_ms)
-        run->ended_ms = hf_sum_ns(run->info.who.since_wall_ms, result.ran_ms);
+        run->ended_ms =
+            hf_add_saturated(run->info.who.since_wall_ms, result.ran_ms);
 }
 
 static bool is_asked_for(const struct history *history, const char *key)
@@ -473,7 +474,7 @@ struct phrase history_outcome(const struct history_run *run)
                      cause.text[0] ? cause.text : history_state(run, false));
 }
 
-static struct phrase span_print(int64_t ms)
+static struct phrase duration_print(int64_t ms)
 {
     if (ms >= 100 && ms < 10000)
         return phrase_of("%d.%ds", (int)(ms / 1000), (int)(ms / 100 % 10));
@@ -489,24 +490,24 @@ static struct phrase duration_of(const struct history_run *run)
     int64_t since_ms = run->info.who.since_wall_ms;
 
     if (!run->has_ended && hold_is_valid(hold_state_of(&run->info)))
-        return span_print(run->info.age_ms);
+        return duration_print(run->info.age_ms);
     if (since_ms > 0 && run->ended_ms >= since_ms &&
         run->end != HF_EVENT_ENDED && run->end != HF_EVENT_WAIT_ENDED)
-        return span_print(run->ended_ms - since_ms);
+        return duration_print(run->ended_ms - since_ms);
     return (struct phrase){""};
 }
 
 struct phrase history_run_time(const struct history_run *run)
 {
     if (run->info.result.ending)
-        return span_print(run->info.result.ran_ms);
+        return duration_print(run->info.result.ran_ms);
     return hf_is_hold(&run->info) ? duration_of(run) : (struct phrase){""};
 }
 
 struct phrase history_waited(const struct history_run *run)
 {
     if (run->info.result.ending)
-        return span_print(run->info.result.waited_ms);
+        return duration_print(run->info.result.waited_ms);
     if (hf_is_hold(&run->info))
         return (struct phrase){""};
     return duration_of(run);

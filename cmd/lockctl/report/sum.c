@@ -168,8 +168,10 @@ static struct report_sum sum_of(const struct report *report,
          * grant is part of the previous holder's release.
          */
         sum.commits += run->has_ended ? 2 : 1;
-        sum.held_ms = hf_sum_ns(sum.held_ms, times.ended - times.granted);
-        sum.waited_ms = hf_sum_ns(sum.waited_ms, times.granted - times.asked);
+        sum.held_ms =
+            hf_add_saturated(sum.held_ms, times.ended - times.granted);
+        sum.waited_ms =
+            hf_add_saturated(sum.waited_ms, times.granted - times.asked);
         sum.longest_ms = MAX(sum.longest_ms, times.granted - times.asked);
         if (has_held(run)) {
             sum.holds++;

@@ -18,8 +18,8 @@
 
 /* How long we wait for a killed holder's job to end, and the interval at which
  * we check. */
-#define DYING_WAIT hf_span_ms(500)
-#define DYING_STEP hf_span_ms(3)
+#define DYING_WAIT hf_duration_ms(500)
+#define DYING_STEP hf_duration_ms(3)
 
 /*
  * Cron makes up for minutes that it has missed. So its run belongs to the job's

@@ -112,8 +112,8 @@ static void write_log(const struct run *run, bool is_refused, int status)
 
 static void explain_status(struct run *run, int status)
 {
-    struct hf_span ran =
-        hf_span_ms(hf_span_to_ms_up(run->fsm.outcome.run_time));
+    struct hf_duration ran =
+        hf_duration_ms(hf_duration_to_ms_up(run->fsm.outcome.run_time));
     char name[16];
 
     if (run->fsm.outcome.ended_by && run->fsm.outcome.cause)

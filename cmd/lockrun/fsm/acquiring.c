@@ -10,13 +10,13 @@
 
 /* A hypervisor's pause can stop all clocks of this machine. Only the next
  * renewal then reveals that the lease has expired, so it must come soon. */
-#define RENEW_WITHIN hf_span_ms(5000)
+#define RENEW_WITHIN hf_duration_ms(5000)
 /* After no arbiter has answered, the next attempt follows after a random time
  * between this and twice this. */
 enum { RETRY_MS = 500 };
 /* A job starts without a lock only after trying for this long, however short
  * its time to wait is. */
-#define FAIL_OPEN_AFTER hf_span_ms(10000)
+#define FAIL_OPEN_AFTER hf_duration_ms(10000)
 
 bool fsm_is_acquiring(const struct fsm *fsm)
 {
@@ -43,8 +43,8 @@ static int64_t total_wait_ms(const struct fsm *fsm)
      * request has already used up the time to wait. */
     if (options->is_try || fsm->has_seen_dying)
         return 0;
-    if (options->wait.is_given && options->wait.span.ns != INT64_MAX)
-        return hf_span_to_ms_up(options->wait.span);
+    if (options->wait.is_given && options->wait.duration.ns != INT64_MAX)
+        return hf_duration_to_ms_up(options->wait.duration);
     /* "-w forever", which --restart implies, means as long as the class
      * allows. */
     if (options->wait.is_given || options->restarts)
@@ -60,7 +60,7 @@ bool fsm_waits(const struct fsm *fsm)
 /* Returns the one deadline for all that the run waits for before its job. */
 static struct hf_time wait_until(const struct fsm *fsm)
 {
-    return hf_time_add(fsm->began_at, hf_span_ms(total_wait_ms(fsm)));
+    return hf_time_add(fsm->began_at, hf_duration_ms(total_wait_ms(fsm)));
 }
 
 /* A run that tries only once leaves its requests their usual timeouts. */
@@ -111,8 +111,8 @@ void fsm_open_session(struct fsm *fsm, const struct hf_session_options *given)
     limit_requests(fsm);
     with.renew_within = RENEW_WITHIN;
     with.ttl_ms =
-        options->ttl.is_given ? hf_span_to_ms_up(options->ttl.span) : 0;
-    with.grace.ns = options->grace.is_given ? options->grace.span.ns : -1;
+        options->ttl.is_given ? hf_duration_to_ms_up(options->ttl.duration) : 0;
+    with.grace.ns = options->grace.is_given ? options->grace.duration.ns : -1;
     snprintf(with.class_name, sizeof(with.class_name), "%s",
              options->class_name);
     fsm->session = hf_session_new(fsm->transport, &with);
@@ -386,7 +386,7 @@ void fsm_step_failed(struct fsm *fsm)
     } else if (fails_open || waits_for_arbiter(fsm)) {
         int64_t pause_ms = RETRY_MS + (int64_t)(fsm->random % RETRY_MS);
 
-        fsm->resume_at = hf_time_add(fsm->now, hf_span_ms(pause_ms));
+        fsm->resume_at = hf_time_add(fsm->now, hf_duration_ms(pause_ms));
         fsm_emit(fsm, ACTION_CAPTURE_SIGNALS);
         fsm_emit(fsm, ACTION_REPORT_RETRY);
         fsm_move(fsm, PHASE_CONNECTING);

@@ -33,7 +33,7 @@ static void step_new(struct fsm *fsm)
 
 void fsm_prepared(struct fsm *fsm, uint64_t random)
 {
-    struct hf_span most = fsm->options->jitter.span;
+    struct hf_duration most = fsm->options->jitter.duration;
 
     fsm->random = random;
     if (most.ns > 0 && is_first_run(fsm)) {
@@ -74,7 +74,7 @@ void fsm_expect_request(const struct fsm *fsm, struct hf_request *request)
     request->in.acquire.has_succeeded = has_succeeded(fsm);
     request->in.acquire.was_refused = fsm->outcome.was_refused;
     request->in.acquire.every_ms =
-        hf_span_to_ms_up(fsm->options->expect_every.span);
+        hf_duration_to_ms_up(fsm->options->expect_every.duration);
     if (!request->in.acquire.every_ms)
         request->in.acquire.every_ms = HF_EXPECT_OFF;
     fsm_address_record(fsm, request);
@@ -123,7 +123,7 @@ static void step_finished(struct fsm *fsm)
 
 static void step_pausing(struct fsm *fsm)
 {
-    struct hf_span back_off = fsm->back_off;
+    struct hf_duration back_off = fsm->back_off;
 
     if (!hf_time_reached(fsm->resume_at, fsm->now)) {
         fsm_emit(fsm, ACTION_PAUSE);

@@ -69,9 +69,9 @@ struct fsm {
     struct hf_wall wall;
 
     uint64_t random;
-    struct hf_span delay;     /* of --jitter, or before a restart */
-    struct hf_time resume_at; /* when CONNECTING or PAUSING goes on */
-    struct hf_span back_off;  /* of --restart; 0 in the first run */
+    struct hf_duration delay;    /* of --jitter, or before a restart */
+    struct hf_time resume_at;    /* when CONNECTING or PAUSING goes on */
+    struct hf_duration back_off; /* of --restart; 0 in the first run */
 
     bool has_tried_store;
     struct hf_transport *transport; /* NULL until the store is open */
@@ -164,7 +164,7 @@ struct hf_hold_info *fsm_first_blocker(const struct fsm *fsm);
 /* Whether the job runs without a lock. */
 bool fsm_is_unlocked(const struct fsm *fsm);
 /* Returns the time from SIGTERM to SIGKILL. */
-struct hf_span fsm_grace(const struct fsm *fsm);
+struct hf_duration fsm_grace(const struct fsm *fsm);
 /* Returns the job's deadlines, which may be HF_TIME_NEVER. */
 struct fsm_deadlines fsm_deadlines(const struct fsm *fsm);
 /* Sets the class and the key of a request that writes the job's record. */

@@ -43,7 +43,7 @@ struct outcome {
     /* The token of the job, or 0 before the grant. It is kept here because
      * --on-failure runs after the session has been freed. */
     uint64_t job_token;
-    struct hf_span run_time; /* how long the job took */
+    struct hf_duration run_time; /* how long the job took */
     struct job_end job;
 };
 

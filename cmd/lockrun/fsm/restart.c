@@ -6,11 +6,11 @@
 
 #include "base/err.h"
 
-#define PAUSE_FIRST hf_span_ms(1000)
-#define PAUSE_MOST hf_span_ms(30000)
+#define PAUSE_FIRST hf_duration_ms(1000)
+#define PAUSE_MOST hf_duration_ms(30000)
 /* A job that ran for this long counts as healthy, so the pause starts again at
  * PAUSE_FIRST. */
-#define HEALTHY hf_span_ms(60000)
+#define HEALTHY hf_duration_ms(60000)
 
 /* Whether the next run would fail in the same way, until a person changes
  * something. */
@@ -42,14 +42,14 @@ bool restart_is_allowed(const struct outcome *outcome)
            !is_permanent_failure(outcome->cause) && !outcome->job.has_survivors;
 }
 
-struct hf_span restart_delay(struct hf_span *pause, struct hf_span run_time,
-                             uint8_t random)
+struct hf_duration restart_delay(struct hf_duration *pause,
+                                 struct hf_duration run_time, uint8_t random)
 {
     pause->ns *= 2;
     if (pause->ns == 0 || run_time.ns >= HEALTHY.ns)
         *pause = PAUSE_FIRST;
-    *pause = hf_span_min(*pause, PAUSE_MOST);
+    *pause = hf_duration_min(*pause, PAUSE_MOST);
     /* Sleep for a random time between half of the pause and all of it, so that
      * hosts do not all retry at once. */
-    return hf_span_ms(hf_span_to_ms_up(*pause) * (256 + random) / 512);
+    return hf_duration_ms(hf_duration_to_ms_up(*pause) * (256 + random) / 512);
 }

@@ -9,7 +9,7 @@
 bool restart_is_allowed(const struct outcome *outcome);
 /* Returns the time until the next run, after a job that took `run_time`.
  * Updates *pause, the current back-off, which is 0 before the first call. */
-struct hf_span restart_delay(struct hf_span *pause, struct hf_span run_time,
-                             uint8_t random);
+struct hf_duration restart_delay(struct hf_duration *pause,
+                                 struct hf_duration run_time, uint8_t random);
 
 #endif

@@ -13,11 +13,11 @@ static bool unlocked_may_continue(const struct fsm *fsm)
            hf_fail_open_may_go_on(fsm->session);
 }
 
-struct hf_span fsm_grace(const struct fsm *fsm)
+struct hf_duration fsm_grace(const struct fsm *fsm)
 {
     if (hf_session_token(fsm->session))
         return hf_session_deadline(fsm->session)->grace;
-    return fsm->options->grace.is_given ? fsm->options->grace.span
+    return fsm->options->grace.is_given ? fsm->options->grace.duration
                                         : hf_deadline_default_grace(limits_ttl(
                                               fsm->options, &fsm->rules));
 }
@@ -48,11 +48,11 @@ struct fsm_deadlines fsm_deadlines(const struct fsm *fsm)
 
 static void set_max_run(struct fsm *fsm)
 {
-    struct hf_span most = hf_span_ms(fsm->rules.hold_max_ms);
+    struct hf_duration most = hf_duration_ms(fsm->rules.hold_max_ms);
 
     fsm->max_run_at = HF_TIME_NEVER;
     if (fsm->options->max_run.is_given)
-        fsm->max_run_at = hf_time_add(fsm->now, fsm->options->max_run.span);
+        fsm->max_run_at = hf_time_add(fsm->now, fsm->options->max_run.duration);
     else if (most.ns > 0)
         fsm->max_run_at = hf_time_add(fsm->now, most);
 }

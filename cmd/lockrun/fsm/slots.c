@@ -85,14 +85,15 @@ static void request_slot(struct slots *slots, unsigned slot,
 
 static void schedule_next_poll(struct slots *slots, struct hf_time now)
 {
-    struct hf_span pause;
+    struct hf_duration pause;
     int64_t half_ms;
 
     slots->pause_max_ms =
         MIN(MAX(2 * slots->pause_max_ms, PAUSE_FIRST_MS), PAUSE_MOST_MS);
     slots->random = hf_fnv(HF_FNV_START, &slots->random, sizeof(slots->random));
     half_ms = slots->pause_max_ms / 2;
-    pause = hf_span_ms(half_ms + (int64_t)(slots->random % (uint64_t)half_ms));
+    pause =
+        hf_duration_ms(half_ms + (int64_t)(slots->random % (uint64_t)half_ms));
     memset(slots->tried, 0, sizeof(slots->tried));
     slots->poll_at = hf_time_min(slots->until, hf_time_add(now, pause));
 }

@@ -47,9 +47,9 @@ uint64_t busy_pid_namespace(void)
 static void add_since(const struct hf_hold_info *info, struct hf_sys *sys,
                       struct hf_buf *to)
 {
-    struct hf_span ago = hf_span_ms(info->age_ms);
-    struct hf_wall date = {hf_span_ms(info->who.since_wall_ms).ns};
-    struct hf_wall counted = {hf_sum_ns(sys->wall(sys).ns, -ago.ns)};
+    struct hf_duration ago = hf_duration_ms(info->age_ms);
+    struct hf_wall date = {hf_duration_ms(info->who.since_wall_ms).ns};
+    struct hf_wall counted = {hf_add_saturated(sys->wall(sys).ns, -ago.ns)};
 
     if (counted.ns - date.ns > SLEW_NS || date.ns - counted.ns > SLEW_NS)
         date = counted;

@@ -13,25 +13,25 @@
 
 /* Checks that the duration of an option, if it was given, is between `least_ms`
  * and `most_ms`. "forever" is always accepted. */
-static enum hf_err check_span(const struct hf_opt_span *span,
-                              const char *option, int64_t least_ms,
-                              int64_t most_ms, const struct hf_class *rules,
-                              struct hf_error *error)
+static enum hf_err check_duration(const struct hf_opt_duration *duration,
+                                  const char *option, int64_t least_ms,
+                                  int64_t most_ms, const struct hf_class *rules,
+                                  struct hf_error *error)
 {
-    struct hf_span least = hf_span_ms(least_ms);
-    struct hf_span most = hf_span_ms(most_ms);
+    struct hf_duration least = hf_duration_ms(least_ms);
+    struct hf_duration most = hf_duration_ms(most_ms);
 
-    if (!span->is_given || span->span.ns == INT64_MAX)
+    if (!duration->is_given || duration->duration.ns == INT64_MAX)
         return HF_ERR_OK;
-    if (span->span.ns > most.ns)
+    if (duration->duration.ns > most.ns)
         return hf_error_set(error, HF_ERR_USAGE,
                             "%s %s is longer than class %s allows (%s)", option,
-                            hf_duration_print(span->span).text, rules->name,
-                            hf_duration_print(most).text);
-    if (span->span.ns < least.ns)
+                            hf_duration_print(duration->duration).text,
+                            rules->name, hf_duration_print(most).text);
+    if (duration->duration.ns < least.ns)
         return hf_error_set(error, HF_ERR_USAGE,
                             "%s %s is shorter than class %s allows (%s)",
-                            option, hf_duration_print(span->span).text,
+                            option, hf_duration_print(duration->duration).text,
                             rules->name, hf_duration_print(least).text);
     return HF_ERR_OK;
 }
@@ -40,16 +40,16 @@ static enum hf_err check_grace(const struct lockrun_options *options,
                                const struct hf_class *rules,
                                struct hf_error *error)
 {
-    struct hf_span ttl = limits_ttl(options, rules);
+    struct hf_duration ttl = limits_ttl(options, rules);
 
     if (!options->grace.is_given ||
-        hf_deadline_grace_fits(ttl, options->grace.span))
+        hf_deadline_grace_fits(ttl, options->grace.duration))
         return HF_ERR_OK;
     return hf_error_set(
         error, HF_ERR_USAGE,
         "--grace %s is too long for a TTL of %s: a third of the TTL and two "
         "retries are reserved for renewals; use a longer --ttl",
-        hf_duration_print(options->grace.span).text,
+        hf_duration_print(options->grace.duration).text,
         hf_duration_print(ttl).text);
 }
 
@@ -103,11 +103,11 @@ enum hf_err limits_check(const struct lockrun_options *options,
             rules->name);
     /* -n overrides -w. */
     if (!options->is_try)
-        err = check_span(&options->wait, "-w", 0, rules->wait_max_ms, rules,
-                         error);
+        err = check_duration(&options->wait, "-w", 0, rules->wait_max_ms, rules,
+                             error);
     if (!err)
-        err = check_span(&options->ttl, "--ttl", rules->ttl_min_ms,
-                         rules->ttl_max_ms, rules, error);
+        err = check_duration(&options->ttl, "--ttl", rules->ttl_min_ms,
+                             rules->ttl_max_ms, rules, error);
     if (!err)
         err = check_grace(options, rules, error);
     if (!err)
@@ -115,8 +115,8 @@ enum hf_err limits_check(const struct lockrun_options *options,
     if (!err)
         err = once_check(options, rules, error);
     if (!err && rules->hold_max_ms > 0)
-        err = check_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
-                         rules, error);
+        err = check_duration(&options->max_run, "--max-run", 0,
+                             rules->hold_max_ms, rules, error);
     if (!err)
         err = check_cron_line(options, rules, is_one_host, error);
     if (!err && is_one_host && options->requires_arbiter)

@@ -14,11 +14,11 @@
 
 /* Returns the TTL of the lease to request: that of --ttl, or the class's
  * default. */
-static inline struct hf_span limits_ttl(const struct lockrun_options *options,
-                                        const struct hf_class *rules)
+static inline struct hf_duration
+limits_ttl(const struct lockrun_options *options, const struct hf_class *rules)
 {
-    return options->ttl.is_given ? options->ttl.span
-                                 : hf_span_ms(rules->ttl_default_ms);
+    return options->ttl.is_given ? options->ttl.duration
+                                 : hf_duration_ms(rules->ttl_default_ms);
 }
 
 /* Checks the options against the class `rules`. `is_one_host` says that the

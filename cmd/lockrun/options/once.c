@@ -68,9 +68,9 @@ void once_set_period(const struct lockrun_options *options,
     run->until_success =
         options->is_by_hand || (run->period_ms && options->is_until_success);
     /* A standby waits for as long as the service runs on another host. */
-    run->is_service =
-        options->restarts || (!run->period_ms && !options->is_by_hand &&
-                              options->wait.span.ns == HF_SPAN_FOREVER.ns);
+    run->is_service = options->restarts ||
+                      (!run->period_ms && !options->is_by_hand &&
+                       options->wait.duration.ns == HF_DURATION_FOREVER.ns);
 }
 
 bool once_is_other_job(const struct lockrun_options *options,
@@ -85,7 +85,7 @@ struct hf_hold_info once_earlier_run(const struct hf_acquire_out *answer,
     const struct hf_job_start *earlier = &answer->earlier;
     struct hf_hold_info info = {
         .who = hf_holder_of_start(earlier),
-        .age_ms = hf_sum_ns(now.ns / 1000000, -earlier->run.started_ms),
+        .age_ms = hf_add_saturated(now.ns / 1000000, -earlier->run.started_ms),
     };
 
     return info;

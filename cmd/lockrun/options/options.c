@@ -197,7 +197,7 @@ void options_set_by_hand(struct lockrun_options *options)
 {
     options->is_by_hand = true;
     options->once_per_ms = HF_PERIOD_OFF;
-    options->jitter = (struct hf_opt_span){.is_given = false};
+    options->jitter = (struct hf_opt_duration){.is_given = false};
     options->conflict = (struct hf_opt_number){.is_given = false};
     options->skips = false;
 }

@@ -25,7 +25,7 @@ extern const char *const log_names[];
  * members. */
 struct lockrun_options {
     bool is_try;
-    struct hf_opt_span wait;
+    struct hf_opt_duration wait;
     int mode; /* enum hf_mode */
     struct hf_opt_number conflict;
     bool skips;
@@ -33,15 +33,15 @@ struct lockrun_options {
     bool is_until_success;
     bool requires_arbiter;
     struct hf_opt_number slots;
-    struct hf_opt_span jitter;
+    struct hf_opt_duration jitter;
     struct hf_opt_word nested;
 
     const char *class_name;
     const char *key;
     const char *namespace;
-    struct hf_opt_span ttl;
-    struct hf_opt_span grace;
-    struct hf_opt_span max_run;
+    struct hf_opt_duration ttl;
+    struct hf_opt_duration grace;
+    struct hf_opt_duration max_run;
     const char *note;
     const char *store;
 
@@ -52,7 +52,7 @@ struct lockrun_options {
     const char *on_doubt;
     const char *on_failure;
     int output; /* OUTPUT_* */
-    struct hf_opt_span expect_every;
+    struct hf_opt_duration expect_every;
     struct hf_opt_word log; /* LOG_TO_* */
     bool is_json;
     struct hf_opt_number json_fd;

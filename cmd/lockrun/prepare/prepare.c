@@ -123,7 +123,7 @@ void run_prepare(struct run *run)
  * can end lockrun in the usual way during the sleep. */
 void run_sleep_jitter(struct run *run)
 {
-    struct timespec left = hf_span_to_timespec(run->fsm.delay);
+    struct timespec left = hf_duration_to_timespec(run->fsm.delay);
 
     say_step(&run->say, "starting in %s",
              hf_duration_print(run->fsm.delay).text);

@@ -65,9 +65,9 @@ static void send_status(int status_fd, int what)
 }
 
 /* Waits until a child changes state, or `most` has passed. */
-static void wait_for_child(struct hf_span most)
+static void wait_for_child(struct hf_duration most)
 {
-    struct timespec limit = hf_span_to_timespec(most);
+    struct timespec limit = hf_duration_to_timespec(most);
     sigset_t child;
 
     sigemptyset(&child);
@@ -98,7 +98,7 @@ static void kill_all(struct tree *tree, pid_t line)
 
     for (int i = 0; i < KILLS_MAX && tree->has_children; i++) {
         tree_kill(tree, &refused);
-        wait_for_child((struct hf_span){KILL_AGAIN_NS});
+        wait_for_child((struct hf_duration){KILL_AGAIN_NS});
         (void)has_ended(tree, line, &ignored);
     }
     pids_clear(&refused);
@@ -108,7 +108,7 @@ static _Noreturn void supervise_shell(pid_t line, int status_fd,
                                       struct tree *tree, struct hf_sys *sys)
 {
     struct hf_time until = hf_time_add(sys->steady(sys), HOOK_LIMIT);
-    struct hf_span left = HOOK_LIMIT;
+    struct hf_duration left = HOOK_LIMIT;
     bool is_reported = false;
     int status;
 

@@ -16,7 +16,7 @@
 #include "process/signals.h"
 
 /* The time limit for a hook and for all processes that it starts. */
-#define HOOK_LIMIT hf_span_ms(30000)
+#define HOOK_LIMIT hf_duration_ms(30000)
 
 struct hook {
     /* A pipe that becomes readable when the hook has ended; -1 if no hook is

@@ -13,31 +13,31 @@
 
 /* When the command has exited, its other processes get this long to exit before
  * they are reported. */
-#define LEFTOVERS_AFTER hf_span_ms(300)
+#define LEFTOVERS_AFTER hf_duration_ms(300)
 /*
  * Programs such as git finish their work in the background, in a session of
  * their own. Under cron, where a message causes a mail, such background
  * processes are reported only if they are still running after this time.
  */
-#define DETACHED_AFTER hf_span_ms(60000)
+#define DETACHED_AFTER hf_duration_ms(60000)
 /* The kernel does not report that a process has become a daemon, so we poll.
  * The interval doubles from the first value up to the second. */
-#define DAEMONS_PAUSE_FIRST hf_span_ms(5)
-#define DAEMONS_PAUSE_MOST hf_span_ms(1000)
+#define DAEMONS_PAUSE_FIRST hf_duration_ms(5)
+#define DAEMONS_PAUSE_MOST hf_duration_ms(1000)
 /* A process that is still there this long after SIGKILL is reported. */
-#define STUCK_AFTER hf_span_ms(5000)
+#define STUCK_AFTER hf_duration_ms(5000)
 /* The interval at which SIGKILL is repeated: RETRY_AFTER at first, and
  * RETRY_STUCK_AFTER once the surviving processes have been reported. */
-#define RETRY_AFTER hf_span_ms(20)
-#define RETRY_STUCK_AFTER hf_span_ms(1000)
+#define RETRY_AFTER hf_duration_ms(20)
+#define RETRY_STUCK_AFTER hf_duration_ms(1000)
 /* After lockrun was resumed, it waits this long for the guardian to report that
  * the command was resumed too. */
-#define RESUME_AFTER hf_span_ms(50)
+#define RESUME_AFTER hf_duration_ms(50)
 /* How long a command may take to stop itself after a stop signal. */
-#define STOPS_WITHIN hf_span_ms(5000)
+#define STOPS_WITHIN hf_duration_ms(5000)
 /* After a stop signal, we check at this interval whether the command hangs in
  * vfork(2), where it cannot stop. */
-#define STOP_CHECK_INTERVAL hf_span_ms(100)
+#define STOP_CHECK_INTERVAL hf_duration_ms(100)
 
 void job_init(struct job *job, const struct say *say, enum leftover leftover)
 {
@@ -94,7 +94,7 @@ static void signal_all(struct job *job, int number, enum tree_whom whom)
     pids_clear(&refused);
 }
 
-static void begin_termination(struct job *job, struct hf_span left,
+static void begin_termination(struct job *job, struct hf_duration left,
                               struct hf_time now)
 {
     struct pids refused = {.list = NULL};
@@ -384,7 +384,7 @@ void job_handle_changes(struct job *job, struct hf_time now)
         begin_leftovers(job, now);
 }
 
-void job_terminate(struct job *job, struct hf_span left, struct hf_time now)
+void job_terminate(struct job *job, struct hf_duration left, struct hf_time now)
 {
     if (job->state >= JOB_TERMINATING)
         return;
@@ -465,7 +465,8 @@ static void check_for_daemons(struct job *job, struct hf_time now)
     }
     job->daemons_at = hf_time_add(now, job->daemons_pause);
     job->daemons_pause.ns *= 2;
-    job->daemons_pause = hf_span_min(job->daemons_pause, DAEMONS_PAUSE_MOST);
+    job->daemons_pause =
+        hf_duration_min(job->daemons_pause, DAEMONS_PAUSE_MOST);
 }
 
 /*

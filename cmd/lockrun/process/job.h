@@ -44,7 +44,7 @@ struct job {
     const struct say *say;
     struct tree tree;
     struct guardian guardian;
-    struct hf_span grace; /* between SIGTERM and SIGKILL */
+    struct hf_duration grace; /* between SIGTERM and SIGKILL */
     enum leftover leftover;
 
     pid_t pid; /* of the command itself */
@@ -85,7 +85,7 @@ struct job {
     /* When to check again whether all leftovers are daemons. */
     struct hf_time daemons_at;
     /* The interval between those checks, which doubles each time. */
-    struct hf_span daemons_pause;
+    struct hf_duration daemons_pause;
     /* The cgroup's event file while we wait for leftovers, or -1. */
     int events_fd;
 
@@ -172,7 +172,8 @@ void job_handle_changes(struct job *job, struct hf_time now);
  * process/termination.h. Does nothing if that has already begun. The caller
  * must call job_kill once the duration `left` has passed.
  */
-void job_terminate(struct job *job, struct hf_span left, struct hf_time now);
+void job_terminate(struct job *job, struct hf_duration left,
+                   struct hf_time now);
 /* Like job_terminate, but job_tick kills the job by itself when the grace
  * period is over. */
 void job_end(struct job *job, struct hf_time now);

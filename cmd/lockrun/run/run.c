@@ -14,7 +14,7 @@
 #include "cmd/lockrun/process/ending_signal.h"
 
 /* After a signal, a request that records the outcome gets this much longer. */
-#define LAST_RECORD hf_span_ms(1000)
+#define LAST_RECORD hf_duration_ms(1000)
 
 void run_read_clocks(struct run *run)
 {

@@ -65,8 +65,9 @@ void run_event_granted(const struct run *run)
     hf_json_text(&event.json, "class", run->fsm.rules.name);
     hf_hold_json_token(&event.json, hf_session_token(run->fsm.session));
     hf_json_text(&event.json, "session", hf_session_id(run->fsm.session));
-    hf_json_i64(&event.json, "lease_ttl_ms",
-                hf_span_to_ms_up(hf_session_deadline(run->fsm.session)->ttl));
+    hf_json_i64(
+        &event.json, "lease_ttl_ms",
+        hf_duration_to_ms_up(hf_session_deadline(run->fsm.session)->ttl));
     event_end(&event);
 }
 
@@ -93,14 +94,14 @@ void run_event_reason(const struct run *run, enum event_kind kind,
 }
 
 void run_event_stopping(const struct run *run, const char *reason,
-                        struct hf_span left)
+                        struct hf_duration left)
 {
     struct event event;
 
     if (!event_begin(&event, run->say.events, EVENT_STOPPING))
         return;
     hf_json_text(&event.json, "reason", reason);
-    hf_json_i64(&event.json, "kill_in_ms", hf_span_to_ms_up(left));
+    hf_json_i64(&event.json, "kill_in_ms", hf_duration_to_ms_up(left));
     event_end(&event);
 }
 

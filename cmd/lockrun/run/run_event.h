@@ -29,7 +29,7 @@ void run_event_reason(const struct run *run, enum event_kind kind,
                       const char *reason);
 /* Writes EVENT_STOPPING; `left` is the time until SIGKILL. */
 void run_event_stopping(const struct run *run, const char *reason,
-                        struct hf_span left);
+                        struct hf_duration left);
 /* Writes EVENT_ENDED, the last event of a run, with lockrun's exit status. */
 void run_event_ended(const struct run *run, int status);
 

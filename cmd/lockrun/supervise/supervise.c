@@ -23,11 +23,11 @@
 
 /* After SIGKILL, we wait for the job's processes to disappear until the lease
  * expires, but at least this long. */
-#define GIVE_UP_AFTER hf_span_ms(5000)
+#define GIVE_UP_AFTER hf_duration_ms(5000)
 
 /* If lockrun was delayed for longer than this, it prints a warning about the
  * stall. Shorter delays are ordinary scheduling jitter. */
-#define STALL_THRESHOLD hf_span_ms(1000)
+#define STALL_THRESHOLD hf_duration_ms(1000)
 
 /* Reasons for which a job was stopped. */
 static const char guardian_reason[] =
@@ -243,7 +243,7 @@ static int start_job(struct run *run)
 void run_report_renewal(struct run *run)
 {
     const struct hf_class *rules = &run->fsm.rules;
-    struct hf_span stood = hf_session_stall(run->fsm.session);
+    struct hf_duration stood = hf_session_stall(run->fsm.session);
 
     /* If the guardian is already ending the job, the renewal came too late.
      * Do not report the renewal then. */
@@ -260,18 +260,19 @@ void run_report_renewal(struct run *run)
         "overloaded), past the time to end the job; nobody took the key, so "
         "the job continues. A longer --ttl tolerates longer stalls: class %s "
         "allows %s",
-        run_name(run), hf_duration_print(hf_span_ms(stood.ns / 1000000)).text,
-        rules->name, hf_duration_print(hf_span_ms(rules->ttl_max_ms)).text);
+        run_name(run),
+        hf_duration_print(hf_duration_ms(stood.ns / 1000000)).text, rules->name,
+        hf_duration_print(hf_duration_ms(rules->ttl_max_ms)).text);
 }
 
 void run_terminate_job(struct run *run)
 {
     const struct hf_deadline *deadline = hf_session_deadline(run->fsm.session);
     const struct hf_error *why = hf_session_error(run->fsm.session);
-    struct hf_span left =
-        hf_span_min(hf_time_since(hf_deadline_kill_at(deadline), run->fsm.now),
-                    deadline->grace);
-    struct hf_span rounded = hf_span_ms(hf_span_to_ms_up(left));
+    struct hf_duration left = hf_duration_min(
+        hf_time_since(hf_deadline_kill_at(deadline), run->fsm.now),
+        deadline->grace);
+    struct hf_duration rounded = hf_duration_ms(hf_duration_to_ms_up(left));
 
     /*
      * HF_ERR_LOST means that the store did answer, and said that operators have

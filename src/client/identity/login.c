@@ -31,7 +31,7 @@ enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
 enum { INTERVAL_S = 5, INTERVAL_MAX_S = 60 };
 /* How long to retry a request to the arbiter. This gives the arbiter time to
  * fetch a new signing key from the provider. */
-#define ARBITER_LIMIT hf_span_ms(20000)
+#define ARBITER_LIMIT hf_duration_ms(20000)
 
 /* The contents of the token file. */
 struct login {
@@ -211,7 +211,7 @@ static enum hf_err await_user(struct hf_sys *sys, const struct reply *device,
         "device_code", device->device_code,
         NULL};
     struct hf_time until = hf_time_add(
-        sys->steady(sys), hf_span_ms(device->expires_in * INT64_C(1000)));
+        sys->steady(sys), hf_duration_ms(device->expires_in * INT64_C(1000)));
     int64_t interval_s = device->interval ? device->interval : INTERVAL_S;
     struct reply reply;
 

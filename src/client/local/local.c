@@ -11,7 +11,7 @@
 
 enum { PATH_SIZE = 4096 };
 
-#define LOCK_LIMIT hf_span_ms(10000)
+#define LOCK_LIMIT hf_duration_ms(10000)
 
 /* Get the absolute path of the database from "sqlite:PATH" or a plain path. */
 static enum hf_err path_of(const char *store, char to[PATH_SIZE],

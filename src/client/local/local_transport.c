@@ -11,7 +11,7 @@
 
 /* The SQLite store answers within the call, or fails if it cannot lock the
  * database in time. So this limit is not normally reached. */
-#define ANSWER_LIMIT hf_span_ms(60000)
+#define ANSWER_LIMIT hf_duration_ms(60000)
 /* The most operations that the service may have in progress. A tool sends only
  * a few requests at a time, but the operation of a cancelled request may still
  * be cleaning up. */

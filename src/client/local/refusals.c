@@ -12,7 +12,7 @@
 
 /* The wait for the file lock is short, so that a stopped process that holds the
  * lock cannot block other processes. */
-#define LOCK_LIMIT hf_span_ms(100)
+#define LOCK_LIMIT hf_duration_ms(100)
 
 static enum hf_err open_file(struct hf_transport *transport, int *fd,
                              struct hf_error *error)

@@ -8,7 +8,7 @@
 
 /* How long to retry while an arbiter fetches a new signing key of the login
  * provider. An arbiter fetches the provider's keys at most once in 10 s. */
-#define NEW_KEY_LIMIT hf_span_ms(15000)
+#define NEW_KEY_LIMIT hf_duration_ms(15000)
 
 /* Some requests must not be hedged, that is, sent to a second address while the
  * first has not answered. Such a request would wait for its whole timeout at a
@@ -51,7 +51,7 @@ void hf_failover_begin(struct hf_failover *failover, struct hf_time now)
 
     hf_failover_clear(failover);
     failover->is_probing =
-        plan.hedge_after.ns == HF_SPAN_FOREVER.ns &&
+        plan.hedge_after.ns == HF_DURATION_FOREVER.ns &&
         !failover->http->is_local &&
         hf_time_since(now, endpoints->answered_at).ns > HF_FAILOVER_HEDGE.ns;
     if (failover->is_probing)
@@ -61,7 +61,7 @@ void hf_failover_begin(struct hf_failover *failover, struct hf_time now)
     else if (failover->at_most_once)
         plan.retry_for.ns = 0;
     if (failover->http->is_local)
-        plan.hedge_after = HF_SPAN_FOREVER;
+        plan.hedge_after = HF_DURATION_FOREVER;
     hf_retry_begin(&failover->retry, endpoints, &plan, now);
 }
 
@@ -273,7 +273,7 @@ void hf_failover_reject(struct hf_failover *failover,
     failover->answer = NULL;
     failover->stray_copies++;
     failover->http->reconnects[address] = true;
-    hf_retry_failed(&failover->retry, slot, hf_span_ms(0), now);
+    hf_retry_failed(&failover->retry, slot, hf_duration_ms(0), now);
 }
 
 /* Return why this address has not answered. The code is OK if the address has

@@ -16,10 +16,10 @@
 
 /* How long to wait for an answer, unless a lease sets the limit. This allows
  * 10 s for a TLS handshake and 10 s for the answer, with 5 s to spare. */
-#define HF_FAILOVER_TIMEOUT hf_span_ms(25000)
+#define HF_FAILOVER_TIMEOUT hf_duration_ms(25000)
 /* If a read-only request has no answer after this time, it is also sent to the
  * next address (a hedged request). */
-#define HF_FAILOVER_HEDGE hf_span_ms(1000)
+#define HF_FAILOVER_HEDGE hf_duration_ms(1000)
 
 /* What to tell a host that reaches none of the arbiters that it knows. */
 #define HF_REPLACED_ADVICE                                                     \

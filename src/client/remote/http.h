@@ -50,7 +50,8 @@ struct hf_http_call {
      * why. */
     int status;
     struct hf_buf answer;
-    struct hf_span retry_after; /* from Retry-After; 0 without that header */
+    struct hf_duration
+        retry_after; /* from Retry-After; 0 without that header */
     struct hf_error error;
 };
 

@@ -30,7 +30,7 @@ enum { READ_MS = 1000, PEM_MAX = 65536, URL_SIZE = 512 };
 /* The configured addresses are asked for the arbiters if this many calls in a
  * row have had no answer, but not more often than every LOOK_EVERY. */
 enum { UNANSWERED_MAX = 2 };
-#define LOOK_EVERY hf_span_ms(5000)
+#define LOOK_EVERY hf_duration_ms(5000)
 
 /* The state of one arbiter address. While DNS fails for its name, we connect to
  * the IP address that answered last, so that a job survives an outage of the
@@ -181,7 +181,7 @@ static void follow(struct https_client *client, const char *list)
 static void note_progress(struct transfer *transfer)
 {
     struct https_client *client = transfer->client;
-    struct hf_span spent =
+    struct hf_duration spent =
         hf_time_since(client->sys.steady(&client->sys), client->run_began_at);
 
     transfer->call->progressed_at = hf_time_add(client->now, spent);
@@ -270,7 +270,7 @@ static int set_timer(CURLM *multi, long ms, void *context)
 
     (void)multi;
     client->client.wake_at =
-        ms < 0 ? HF_TIME_NEVER : hf_time_add(client->now, hf_span_ms(ms));
+        ms < 0 ? HF_TIME_NEVER : hf_time_add(client->now, hf_duration_ms(ms));
     return 0;
 }
 
@@ -361,7 +361,7 @@ static void read_credentials(struct https_client *client)
     struct hf_config config;
     struct hf_error error;
 
-    client->read_at = hf_time_add(client->now, hf_span_ms(READ_MS));
+    client->read_at = hf_time_add(client->now, hf_duration_ms(READ_MS));
     if (!client->config.store ||
         hf_config_read(&client->sys, hf_config_file(), &config, &error))
         return;
@@ -634,7 +634,7 @@ static void handle_answer(struct transfer *transfer)
     curl_easy_getinfo(transfer->easy, CURLINFO_PRIMARY_IP, &ip);
     transfer->call->status = (int)status;
     if (after > 0 && after <= UINT16_MAX)
-        transfer->call->retry_after = hf_span_ms(1000 * after);
+        transfer->call->retry_after = hf_duration_ms(1000 * after);
     /* If the remembered IP address has worked, keep using it, so that its
      * connection is reused. */
     host->uses_last_ip = transfer->connect_to && status < 500;

@@ -22,16 +22,16 @@ enum { TARGET_MAX = 8192 };
 
 /* How long failed attempts are retried. RETRY_PATIENT is long enough for an
  * arbiter to restart. */
-#define RETRY_BRIEF hf_span_ms(2000)
-#define RETRY_PATIENT hf_span_ms(10000)
+#define RETRY_BRIEF hf_duration_ms(2000)
+#define RETRY_PATIENT hf_duration_ms(10000)
 /* How long a write may be unanswered before a copy is sent to the next address
  * (hedging). This is longer than for a read, because a write normally takes
  * longer, and because a duplicate write costs the store more. */
-#define HEDGE_WRITE hf_span_ms(4000)
+#define HEDGE_WRITE hf_duration_ms(4000)
 /* The minimum timeout of a renewal, however little is left of the lease. */
-#define RENEW_TIMEOUT_MIN hf_span_ms(1000)
+#define RENEW_TIMEOUT_MIN hf_duration_ms(1000)
 /* How long an answer may take after hf_transport.wait_until. */
-#define LAST_ANSWER hf_span_ms(5000)
+#define LAST_ANSWER hf_duration_ms(5000)
 
 /* A request that is in flight, with all its attempts. */
 struct flight {
@@ -138,7 +138,7 @@ static struct flight *flight_new(struct remote *remote,
     flight->request = request;
     flight->until =
         request->kind == HF_REQUEST_ACQUIRE
-            ? hf_time_add(now, hf_span_ms(request->in.acquire.wait_ms))
+            ? hf_time_add(now, hf_duration_ms(request->in.acquire.wait_ms))
             : now;
     flight->overdue_at = HF_TIME_NEVER;
     flight->give_up_at = HF_TIME_NEVER;
@@ -158,22 +158,22 @@ static struct flight *flight_new(struct remote *remote,
 static void fit_into_wait(struct flight *flight, struct hf_retry_plan *plan,
                           struct hf_time now)
 {
-    struct hf_span left;
+    struct hf_duration left;
 
     flight->give_up_at =
         hf_time_max(flight->give_up_at, hf_time_add(now, LAST_ANSWER));
     left = hf_time_since(flight->give_up_at, hf_time_add(now, plan->poll));
-    plan->timeout = hf_span_min(plan->timeout, left);
+    plan->timeout = hf_duration_min(plan->timeout, left);
 }
 
 /* Choose the retry policy for the request, and start its attempts. `poll` is
  * how long the arbiter may deliberately delay its answer. */
-static void begin_attempts(struct flight *flight, struct hf_span poll,
+static void begin_attempts(struct flight *flight, struct hf_duration poll,
                            struct hf_time now)
 {
     const struct hf_request *request = flight->request;
     const struct hf_request_row *row = hf_request_row(request);
-    struct hf_span left = hf_time_since(request->needed_by, now);
+    struct hf_duration left = hf_time_since(request->needed_by, now);
     struct hf_retry_plan plan = {
         .timeout = HF_FAILOVER_TIMEOUT,
         .retry_for = RETRY_PATIENT,
@@ -183,10 +183,10 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
     };
 
     /* An arbiter answers at the end of the wait, even if no 202 is due yet. */
-    plan.poll = hf_span_min(poll, plan.wait);
+    plan.poll = hf_duration_min(poll, plan.wait);
     if (request->needed_by.ns)
         plan.timeout =
-            hf_span_min(plan.timeout, hf_span_max(left, RETRY_PATIENT));
+            hf_duration_min(plan.timeout, hf_duration_max(left, RETRY_PATIENT));
     switch (row->retries) {
     case HF_RETRIES_BRIEF:
         plan.retry_for = RETRY_BRIEF;
@@ -201,25 +201,27 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
         plan.hedge_after = HEDGE_WRITE;
         /* An answer that takes a third of the TTL confirms no grant. */
         if (request->in.renew.ttl.ns)
-            plan.hedge_after = hf_span_min(
-                HEDGE_WRITE, (struct hf_span){request->in.renew.ttl.ns / 6});
+            plan.hedge_after = hf_duration_min(
+                HEDGE_WRITE,
+                (struct hf_duration){request->in.renew.ttl.ns / 6});
         if (!request->needed_by.ns)
             break;
-        plan.timeout = hf_span_max(left, RENEW_TIMEOUT_MIN);
+        plan.timeout = hf_duration_max(left, RENEW_TIMEOUT_MIN);
         /* Try each address only once. The session has to learn of a failure,
          * and schedules the retry itself. */
         plan.retry_for.ns = 0;
-        flight->overdue_at = hf_time_add(now, (struct hf_span){left.ns / 2});
+        flight->overdue_at =
+            hf_time_add(now, (struct hf_duration){left.ns / 2});
         break;
     case HF_RETRIES_POLL:
-        plan.poll = plan.hedge_after = HF_SPAN_FOREVER;
+        plan.poll = plan.hedge_after = HF_DURATION_FOREVER;
         break;
     case HF_RETRIES_ONCE_LONG:
-        plan.poll = plan.timeout = hf_span_ms(2 * HF_TTL_MOST_MS);
+        plan.poll = plan.timeout = hf_duration_ms(2 * HF_TTL_MOST_MS);
         __attribute__((fallthrough));
     case HF_RETRIES_ONCE:
         plan.retry_for = RETRY_BRIEF;
-        plan.hedge_after = HF_SPAN_FOREVER;
+        plan.hedge_after = HF_DURATION_FOREVER;
         flight->failover.at_most_once = true;
         break;
     }
@@ -234,11 +236,12 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
 static enum hf_err encode_request(struct flight *flight, struct hf_time now)
 {
     struct hf_request *request = flight->request;
-    struct hf_span left = hf_time_since(flight->until, now);
+    struct hf_duration left = hf_time_since(flight->until, now);
     enum hf_err err;
 
     if (request->kind == HF_REQUEST_ACQUIRE)
-        request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
+        request->in.acquire.wait_ms =
+            left.ns > 0 ? hf_duration_to_ms_up(left) : 0;
     hf_buf_reset(&flight->target);
     hf_buf_reset(&flight->body);
     err = hf_wire_add_request(request, &flight->target, &flight->body);
@@ -337,7 +340,7 @@ static void remote_submit(struct hf_transport *transport,
     if (request->kind == HF_REQUEST_ACQUIRE &&
         request->in.acquire.run.may_repeat && remote->files->read_owner_id)
         remote->files->read_owner_id(remote->sys, request->in.acquire.owner_id);
-    begin_attempts(flight, hf_span_ms(0), now);
+    begin_attempts(flight, hf_duration_ms(0), now);
     advance_flight(remote, flight, now);
 }
 
@@ -494,7 +497,7 @@ static bool handle_result(struct remote *remote, struct flight *flight,
 
     if (failover->is_timed_out &&
         hf_request_row(request)->retries == HF_RETRIES_POLL) {
-        begin_attempts(flight, hf_span_ms(0), now);
+        begin_attempts(flight, hf_duration_ms(0), now);
         return false;
     }
     if (!call) {
@@ -511,9 +514,9 @@ static bool handle_result(struct remote *remote, struct flight *flight,
     flight->was_queued = true;
     recall_epochs(remote, flight);
     begin_attempts(flight,
-                   hf_wire_poll_span(request->kind == HF_REQUEST_ACQUIRE
-                                         ? request->in.acquire.ttl_ms
-                                         : 0),
+                   hf_wire_poll_duration(request->kind == HF_REQUEST_ACQUIRE
+                                             ? request->in.acquire.ttl_ms
+                                             : 0),
                    now);
     return false;
 }

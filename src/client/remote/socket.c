@@ -234,7 +234,7 @@ static void handle_message(struct socket_client *client, struct conn *conn,
     call->status = message->status;
     if (after)
         call->retry_after =
-            hf_span_ms(1000 * (uint16_t)strtoul(after, NULL, 10));
+            hf_duration_ms(1000 * (uint16_t)strtoul(after, NULL, 10));
     call->conn = NULL;
     conn->call = NULL;
     conn->has_served = true;

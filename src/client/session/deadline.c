@@ -17,17 +17,17 @@
  * retry_most. */
 #define RETRIES 4
 
-static const struct hf_span retry_least = {INT64_C(20000000)};
-static const struct hf_span retry_most = {INT64_C(1000000000)};
-static const struct hf_span grace_most = {INT64_C(10000000000)};
+static const struct hf_duration retry_least = {INT64_C(20000000)};
+static const struct hf_duration retry_most = {INT64_C(1000000000)};
+static const struct hf_duration grace_most = {INT64_C(10000000000)};
 
-static struct hf_span retry_span(struct hf_span ttl)
+static struct hf_duration retry_duration(struct hf_duration ttl)
 {
-    struct hf_span span = {ttl.ns / (RENEWALS * RETRIES)};
+    struct hf_duration duration = {ttl.ns / (RENEWALS * RETRIES)};
 
-    if (span.ns < retry_least.ns)
+    if (duration.ns < retry_least.ns)
         return retry_least;
-    return span.ns > retry_most.ns ? retry_most : span;
+    return duration.ns > retry_most.ns ? retry_most : duration;
 }
 
 struct hf_time hf_deadline_kill_at(const struct hf_deadline *deadline)
@@ -35,7 +35,7 @@ struct hf_time hf_deadline_kill_at(const struct hf_deadline *deadline)
     int64_t ttl = deadline->ttl.ns;
 
     return hf_time_add(deadline->sent_at,
-                       (struct hf_span){ttl - ttl / RATE_SHARE});
+                       (struct hf_duration){ttl - ttl / RATE_SHARE});
 }
 
 struct hf_time hf_deadline_term_at(const struct hf_deadline *deadline)
@@ -46,25 +46,25 @@ struct hf_time hf_deadline_term_at(const struct hf_deadline *deadline)
 struct hf_time hf_deadline_renew_at(const struct hf_deadline *deadline)
 {
     return hf_time_add(deadline->sent_at,
-                       (struct hf_span){deadline->ttl.ns / RENEWALS});
+                       (struct hf_duration){deadline->ttl.ns / RENEWALS});
 }
 
 struct hf_time hf_deadline_retry_at(const struct hf_deadline *deadline,
                                     struct hf_time now)
 {
-    return hf_time_add(now, retry_span(deadline->ttl));
+    return hf_time_add(now, retry_duration(deadline->ttl));
 }
 
-struct hf_span hf_deadline_default_grace(struct hf_span ttl)
+struct hf_duration hf_deadline_default_grace(struct hf_duration ttl)
 {
-    struct hf_span grace = {ttl.ns / 4};
+    struct hf_duration grace = {ttl.ns / 4};
 
     return grace.ns > grace_most.ns ? grace_most : grace;
 }
 
-bool hf_deadline_grace_fits(struct hf_span ttl, struct hf_span grace)
+bool hf_deadline_grace_fits(struct hf_duration ttl, struct hf_duration grace)
 {
-    int64_t needed = ttl.ns / RENEWALS + 2 * retry_span(ttl).ns;
+    int64_t needed = ttl.ns / RENEWALS + 2 * retry_duration(ttl).ns;
 
     /* The comparisons are arranged so that no operation can overflow. */
     return grace.ns >= 0 && needed <= ttl.ns - ttl.ns / RATE_SHARE &&

@@ -18,8 +18,8 @@
 
 struct hf_deadline {
     struct hf_time sent_at; /* when the last successful renewal was sent */
-    struct hf_span ttl;
-    struct hf_span grace; /* the time between SIGTERM and SIGKILL */
+    struct hf_duration ttl;
+    struct hf_duration grace; /* the time between SIGTERM and SIGKILL */
 };
 
 /* Return when to kill the job's processes: sent_at + ttl - ttl/128. */
@@ -34,9 +34,9 @@ struct hf_time hf_deadline_renew_at(const struct hf_deadline *deadline);
 struct hf_time hf_deadline_retry_at(const struct hf_deadline *deadline,
                                     struct hf_time now);
 /* Return the default grace period: a quarter of the TTL, but at most 10 s. */
-struct hf_span hf_deadline_default_grace(struct hf_span ttl);
+struct hf_duration hf_deadline_default_grace(struct hf_duration ttl);
 /* Return whether the grace period is short enough to leave time for a renewal
  * and two retries before SIGTERM is due. */
-bool hf_deadline_grace_fits(struct hf_span ttl, struct hf_span grace);
+bool hf_deadline_grace_fits(struct hf_duration ttl, struct hf_duration grace);
 
 #endif

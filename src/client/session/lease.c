@@ -4,16 +4,16 @@
 
 /* If we wake up at least this long after a deadline, we assume that the process
  * was stalled. */
-#define LATE hf_span_ms(20)
+#define LATE hf_duration_ms(20)
 /* The bounds for how long a renewal may block. The minimum applies even when
  * SIGTERM is due sooner. The minimum is below 100 ms because the guardian sends
  * SIGTERM itself when that signal is 100 ms overdue. The maximum is short
  * because this process handles no signals while a renewal blocks. */
-#define BLOCK_MIN hf_span_ms(50)
-#define BLOCK_MAX hf_span_ms(1000)
+#define BLOCK_MIN hf_duration_ms(50)
+#define BLOCK_MAX hf_duration_ms(1000)
 
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
-                    struct hf_span ttl, struct hf_span grace)
+                    struct hf_duration ttl, struct hf_duration grace)
 {
     if (grace.ns < 0)
         grace = hf_deadline_default_grace(ttl);
@@ -30,7 +30,7 @@ bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now)
 }
 
 struct hf_time hf_lease_renew_within(const struct hf_lease *lease,
-                                     struct hf_span within)
+                                     struct hf_duration within)
 {
     if (lease->in_doubt || lease->renew_at.ns == INT64_MAX)
         return lease->renew_at;
@@ -58,7 +58,7 @@ void hf_lease_cancelled(struct hf_lease *lease)
 }
 
 bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
-                      struct hf_span ttl, struct hf_time now)
+                      struct hf_duration ttl, struct hf_time now)
 {
     bool is_late = hf_time_reached(hf_deadline_term_at(&lease->deadline), now);
     bool must_notify =
@@ -70,7 +70,7 @@ bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
     lease->in_doubt = false;
     if (must_notify)
         lease->stall =
-            is_late ? hf_time_since(now, lease->was_due) : hf_span_ms(0);
+            is_late ? hf_time_since(now, lease->was_due) : hf_duration_ms(0);
     return must_notify;
 }
 

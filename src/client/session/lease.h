@@ -28,7 +28,7 @@ struct hf_lease {
      * hf_lease_renewed returned true. If that renewal succeeded only after
      * SIGTERM was due, this is the time from `was_due` to its success;
      * otherwise it is 0. hf_session_stall returns this. */
-    struct hf_span stall;
+    struct hf_duration stall;
     struct hf_time kill_due; /* when to kill; set with the verdict TERM */
     enum hf_verdict verdict;
     bool in_doubt; /* the last renewal has failed or is overdue */
@@ -38,14 +38,14 @@ struct hf_lease {
 /* Start tracking a lease whose request was sent at `sent_at`. A negative
  * `grace` selects the default. */
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
-                    struct hf_span ttl, struct hf_span grace);
+                    struct hf_duration ttl, struct hf_duration grace);
 /* Return whether a renewal is already due. If so, the lease must be renewed
  * before a job is started. */
 bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now);
 /* Return when the next renewal is due, if it must follow a successful one
  * `within` this time. Retries of a failed renewal keep their own schedule. */
 struct hf_time hf_lease_renew_within(const struct hf_lease *lease,
-                                     struct hf_span within);
+                                     struct hf_duration within);
 /* Report that the renewal in flight is taking too long. Returns true if the
  * lease was not in doubt before. */
 bool hf_lease_overdue(struct hf_lease *lease);
@@ -60,7 +60,7 @@ void hf_lease_cancelled(struct hf_lease *lease);
  * SIGTERM was already due. Always returns false once the verdict is no longer
  * RUN. */
 bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
-                      struct hf_span ttl, struct hf_time now);
+                      struct hf_duration ttl, struct hf_time now);
 /* Report that the renewal has failed, and schedule a retry. Returns true if the
  * lease was not in doubt before. */
 bool hf_lease_failed(struct hf_lease *lease, struct hf_time now);

@@ -183,13 +183,13 @@ static void send_acquire(struct hf_session *session, struct hf_time now,
                          struct hf_wall wall)
 {
     struct hf_request *request = &session->main;
-    struct hf_span left = hf_time_since(session->wait_until, now);
+    struct hf_duration left = hf_time_since(session->wait_until, now);
 
     init_request(session, request, HF_REQUEST_ACQUIRE);
     memcpy(request->key, session->want.key, sizeof(request->key));
     request->in.acquire.mode = session->want.mode;
     request->in.acquire.digest = session->want.digest;
-    request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
+    request->in.acquire.wait_ms = left.ns > 0 ? hf_duration_to_ms_up(left) : 0;
     if (request->in.acquire.wait_ms > session->rules.wait_max_ms)
         request->in.acquire.wait_ms = session->rules.wait_max_ms;
     request->in.acquire.run = session->want.run;
@@ -329,7 +329,7 @@ static void handle_opened(struct hf_session *session, struct hf_time now,
     request->out.open.state_path = NULL;
     session->state_fd = request->out.open.state_fd;
     hf_lease_begin(&session->lease, request->sent_at,
-                   hf_span_ms(request->out.open.ttl_ms),
+                   hf_duration_ms(request->out.open.ttl_ms),
                    session->options.grace);
     send_acquire(session, now, wall);
 }
@@ -466,7 +466,7 @@ static void handle_renewed(struct hf_session *session, struct hf_time now,
 {
     bool must_notify =
         hf_lease_renewed(&session->lease, session->renew.sent_at,
-                         hf_span_ms(session->renew.out.renew.ttl_ms), now);
+                         hf_duration_ms(session->renew.out.renew.ttl_ms), now);
 
     session->ref = session->renew.session;
     if (session->state == ACQUIRING)
@@ -568,7 +568,7 @@ static bool handle_next_answer(struct hf_session *session, struct hf_time *now,
 
 static struct hf_time renew_at(const struct hf_session *session)
 {
-    struct hf_span within = session->options.renew_within;
+    struct hf_duration within = session->options.renew_within;
 
     /* Nobody would kill a program that ignores the loss and never releases, so
      * its lease is left to expire. */
@@ -689,7 +689,7 @@ struct hf_session *hf_session_new_in_library(
     session->want = *want;
     /* The class is not read; the arbiter refuses a wait that is too long. */
     session->rules.wait_max_ms = want->wait_ms;
-    session->wait_until = hf_time_add(now, hf_span_ms(want->wait_ms));
+    session->wait_until = hf_time_add(now, hf_duration_ms(want->wait_ms));
     open_session(session, now, wall);
     return session;
 }
@@ -707,14 +707,15 @@ void hf_session_acquire(struct hf_session *session,
         (void)hf_error_set(
             &session->error, HF_ERR_USAGE,
             "a wait of %s is longer than class %s allows (%s)",
-            hf_duration_print(hf_span_ms(wait_ms)).text, session->rules.name,
-            hf_duration_print(hf_span_ms(session->rules.wait_max_ms)).text);
+            hf_duration_print(hf_duration_ms(wait_ms)).text,
+            session->rules.name,
+            hf_duration_print(hf_duration_ms(session->rules.wait_max_ms)).text);
         set_state(session, OVER);
         queue_event(session, HF_SESSION_FAILED);
         return;
     }
     session->want = *want;
-    session->wait_until = hf_time_add(now, hf_span_ms(wait_ms));
+    session->wait_until = hf_time_add(now, hf_duration_ms(wait_ms));
     open_session(session, now, wall);
 }
 
@@ -866,7 +867,7 @@ const struct hf_deadline *hf_session_deadline(const struct hf_session *session)
     return &session->lease.deadline;
 }
 
-struct hf_span hf_session_stall(const struct hf_session *session)
+struct hf_duration hf_session_stall(const struct hf_session *session)
 {
     return session->lease.stall;
 }

@@ -65,10 +65,10 @@ struct hf_session_options {
     int64_t ttl_ms; /* 0 selects the default of the class */
     /* The time from SIGTERM to SIGKILL. A negative value selects the default.
      */
-    struct hf_span grace;
+    struct hf_duration grace;
     /* If positive, the longest time between renewals while the key is held at
      * an arbiter. Otherwise, renewals are a third of the TTL apart. */
-    struct hf_span renew_within;
+    struct hf_duration renew_within;
     /* The description of the client: its host, pid, program and note. */
     struct hf_holder holder;
     uint32_t uid;
@@ -171,7 +171,7 @@ const struct hf_deadline *hf_session_deadline(const struct hf_session *session);
  * due, return the time from when the renewal was due until it succeeded.
  * Otherwise return 0.
  */
-struct hf_span hf_session_stall(const struct hf_session *session);
+struct hf_duration hf_session_stall(const struct hf_session *session);
 /* Return whether the last renewal has failed or is overdue. */
 bool hf_session_in_doubt(const struct hf_session *session);
 /* Return whether HF_SESSION_TERM or HF_SESSION_KILL has occurred. The lease is

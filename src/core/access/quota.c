@@ -14,7 +14,7 @@
 #include "core/lock/acquire.h"
 #include "core/trace.h"
 
-#define SECOND hf_span_ms(1000)
+#define SECOND hf_duration_ms(1000)
 /*
  * How many times a request counts the namespace's records again before the
  * request is refused. The pauses double from 4 ms and add up to 8 s, which is
@@ -264,7 +264,7 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
     hf_trace(op, "counts again: other requests may use up the quota");
     hf_acquire_set_state(op, HF_ACQUIRE_START);
     hf_op_wake_at(
-        op, hf_time_add(op->core->now, hf_span_ms(4 << quota->recounts++)));
+        op, hf_time_add(op->core->now, hf_duration_ms(4 << quota->recounts++)));
     return false;
 }
 

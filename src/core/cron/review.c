@@ -13,9 +13,9 @@
 
 #include "core/op.h"
 
-#define ABSENCE hf_span_ms(15 * HF_PERIOD_MINUTE)
+#define ABSENCE hf_duration_ms(15 * HF_PERIOD_MINUTE)
 #define SILENT_LIST_KEPT_MS HF_PERIOD_DAY
-#define PAUSE hf_span_ms(10000)
+#define PAUSE hf_duration_ms(10000)
 
 enum { READ_REMOVED_JOB, READ_ORPHANED_JOB, WRITE_JOB, READ_LIST, WRITE_LIST };
 
@@ -221,7 +221,7 @@ static void answer(struct hf_op *op, struct hf_send *send)
         change_job(op);
 }
 
-void hf_cron_review(struct hf_core *core, struct hf_span served_for)
+void hf_cron_review(struct hf_core *core, struct hf_duration served_for)
 {
     static const struct hf_op_kind review = {
         .name = "CRON_REVIEW",

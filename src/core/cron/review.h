@@ -21,6 +21,6 @@ struct hf_core;
 
 /* Start a review if one is due. The index of jobs must be current. `served_for`
  * is how long the store has served without an outage. */
-void hf_cron_review(struct hf_core *core, struct hf_span served_for);
+void hf_cron_review(struct hf_core *core, struct hf_duration served_for);
 
 #endif

@@ -18,7 +18,7 @@
 enum { START, READ, SEAL, LEASES, PAUSE, WAITING, ADVANCE };
 enum { READ_EPOCH, READ_SESSIONS };
 enum { RETRIES_MAX = 5 };
-#define CHECK_EVERY hf_span_ms(1000)
+#define CHECK_EVERY hf_duration_ms(1000)
 
 static bool ignores_leases(const struct hf_op *op)
 {
@@ -172,7 +172,7 @@ static int64_t lost_leases_ms(const struct hf_core *core)
     if (checks && checks->unheard)
         until = hf_time_max(
             until, hf_time_add(checks->sealed_at,
-                               hf_span_ms(allowed_ms + allowed_ms / 100)));
+                               hf_duration_ms(allowed_ms + allowed_ms / 100)));
     return hf_time_reached(until, core->now)
                ? 0
                : hf_time_since(until, core->now).ns / 1000000 + 1;
@@ -217,14 +217,14 @@ static void next_lease(struct hf_op *op)
     if (op->u.epoch.next == op->u.epoch.count && op->u.epoch.after[0]) {
         /* Pause between two pages, so that other clients can use the store. */
         op->state = PAUSE;
-        hf_op_wake_at(op, hf_time_add(op->core->now, hf_span_ms(1)));
+        hf_op_wake_at(op, hf_time_add(op->core->now, hf_duration_ms(1)));
         return;
     }
     if (op->u.epoch.next == op->u.epoch.count) {
         op->request->out.epoch.longest_lease_ms =
             MAX(op->u.epoch.longest_ms, lost_leases_ms(op->core));
         op->u.epoch.leases_end =
-            hf_time_add(op->core->now, hf_span_ms(op->u.epoch.longest_ms));
+            hf_time_add(op->core->now, hf_duration_ms(op->u.epoch.longest_ms));
         if (op->kind == &hf_op_epoch_show) {
             hf_op_finish(op, HF_ANSWER_DONE);
         } else {
@@ -341,7 +341,7 @@ static void wait_or_advance(struct hf_op *op)
     struct hf_time now = op->core->now;
     struct hf_time until =
         hf_time_max(op->u.epoch.leases_end,
-                    hf_time_add(now, hf_span_ms(lost_leases_ms(op->core))));
+                    hf_time_add(now, hf_duration_ms(lost_leases_ms(op->core))));
 
     if (op->request->in.advance.now || hf_time_reached(until, now)) {
         advance(op);

@@ -15,9 +15,9 @@
 #define PATH_SHARES HF_PATH_ROOT "share/"
 /* The pauses let an arbiter serve its clients between two pages, and collect
  * the changes of many commits for one step. */
-#define PAGE_PAUSE hf_span_ms(1)
-#define WATCH_PAUSE hf_span_ms(20)
-#define WAIT_PAUSE hf_span_ms(5)
+#define PAGE_PAUSE hf_duration_ms(1)
+#define WATCH_PAUSE hf_duration_ms(20)
+#define WAIT_PAUSE hf_duration_ms(5)
 
 /* After LOAD and LOAD_CRON, an arbiter stays in WATCH. A tool goes through the
  * others. */
@@ -400,7 +400,7 @@ static void set_no_memory(struct hf_job_index *index)
                        "out of memory for the list of jobs");
 }
 
-static void pause_before(struct hf_op *op, int state, struct hf_span pause)
+static void pause_before(struct hf_op *op, int state, struct hf_duration pause)
 {
     op->state = state;
     hf_op_wake_at(op, hf_time_add(op->core->now, pause));

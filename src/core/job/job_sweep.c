@@ -11,7 +11,7 @@
 
 #define CURSOR_PATH HF_PATH_ROOT "swept"
 /* The pause after a sweep has reached the last record. */
-#define PAUSE hf_span_ms(HF_PERIOD_HOUR)
+#define PAUSE hf_duration_ms(HF_PERIOD_HOUR)
 
 enum { READ_CURSOR, READ_PAGE, DELETE };
 

@@ -11,7 +11,7 @@
 #include "base/array.h"
 #include "core/op.h"
 
-#define RETRY_AFTER hf_span_ms(1000)
+#define RETRY_AFTER hf_duration_ms(1000)
 
 enum { READ, WRITE };
 

@@ -21,7 +21,7 @@ enum { READ_EPOCH, READ_UNRECORDED, READ_PAST_FREEZES };
  * waits. The unit is that of struct hf_job_status. */
 enum { STEP_COST = 8192, DESCRIBE_COST = 64 };
 
-#define STEP_PAUSE hf_span_ms(1)
+#define STEP_PAUSE hf_duration_ms(1)
 
 /* Set the states to list. Returns false if the request names an unknown one. */
 static bool read_states(struct hf_op *op)

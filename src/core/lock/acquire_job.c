@@ -54,7 +54,7 @@ static bool has_tolerable_clock(struct hf_op *op)
         op, HF_ERR_CLOCK,
         "this host's clock is %s %s the %s's, so the job's period is not "
         "known; correct the wrong clock",
-        hf_duration_print(hf_span_ms(llabs(ahead_ms) / 1000 * 1000)).text,
+        hf_duration_print(hf_duration_ms(llabs(ahead_ms) / 1000 * 1000)).text,
         ahead_ms > 0 ? "ahead of" : "behind",
         op->core->options.in_arbiter ? "arbiter" : "store");
     return false;

@@ -32,7 +32,7 @@
 #include "core/trace.h"
 
 enum { RETRIES_MAX = 12 };
-#define ADOPT_AGAIN hf_span_ms(100)
+#define ADOPT_AGAIN hf_duration_ms(100)
 enum {
     READ_EPOCH,
     READ_SESSION,
@@ -227,7 +227,7 @@ static bool prepare(struct hf_op *op)
     acquire->session = request->session;
     acquire->mode = request->in.acquire.mode;
     acquire->until =
-        hf_time_add(op->core->now, hf_span_ms(request->in.acquire.wait_ms));
+        hf_time_add(op->core->now, hf_duration_ms(request->in.acquire.wait_ms));
     acquire->since_wall_ms = op->core->wall.ns / 1000000;
     hf_policy_make_grant_id(op, request->in.acquire.grant, acquire->grant);
     holder->version = HF_RECORD_VERSION;
@@ -657,7 +657,7 @@ void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
     struct hf_time now = op->core->now;
-    struct hf_span pause = hf_span_ms(500 + 2 * acquire->grant[0]);
+    struct hf_duration pause = hf_duration_ms(500 + 2 * acquire->grant[0]);
 
     if (store->remaining_ms <= 0 || !op->request ||
         hf_time_reached(acquire->until, now)) {

@@ -96,8 +96,8 @@ const struct hf_op_kind hf_op_session_open = {
 };
 
 enum { CLOSE_REVOKE, CLOSE_ABANDON, CLOSE_MARK };
-#define ABANDON_AGAIN hf_span_ms(500)
-#define ABANDON_LIMIT hf_span_ms(120000)
+#define ABANDON_AGAIN hf_duration_ms(500)
+#define ABANDON_LIMIT hf_duration_ms(120000)
 
 static void revoke_lease(struct hf_op *op)
 {

@@ -55,7 +55,7 @@ enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
  * holder's last processes then exit within milliseconds, and the key becomes
  * free.
  */
-static struct hf_span poll_after(struct hf_waiter *waiter, size_t keys)
+static struct hf_duration poll_after(struct hf_waiter *waiter, size_t keys)
 {
     int64_t ms = 900 + waiter->grant[0];
 
@@ -63,10 +63,10 @@ static struct hf_span poll_after(struct hf_waiter *waiter, size_t keys)
         ms = ms * (int64_t)keys / SERVICE_POLLS;
     else if (waiter->ahead_count == 0 && !waiter->is_far_back &&
              waiter->early_polls < EARLY_POLLS)
-        return hf_span_ms(FIRST_POLL_MS << waiter->early_polls++);
+        return hf_duration_ms(FIRST_POLL_MS << waiter->early_polls++);
     if (waiter->is_far_back)
         ms *= FAR_BACK_FACTOR;
-    return hf_span_ms(ms);
+    return hf_duration_ms(ms);
 }
 
 /*
@@ -287,7 +287,7 @@ static void wake_first(struct hf_core *core, struct hf_wait_queue *queue)
 
 static void schedule_poll(struct hf_core *core, struct hf_waiter *waiter)
 {
-    struct hf_span pause = poll_after(waiter, core->queues.keys);
+    struct hf_duration pause = poll_after(waiter, core->queues.keys);
 
     hf_timers_set(timers_of(core), &waiter->timer,
                   hf_time_min(waiter->until, hf_time_add(core->now, pause)));
@@ -342,7 +342,7 @@ void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter)
 
     if (!op) {
         hf_timers_set(timers_of(core), &waiter->timer,
-                      hf_time_add(core->now, hf_span_ms(1000)));
+                      hf_time_add(core->now, hf_duration_ms(1000)));
         return;
     }
     hf_timers_set(timers_of(core), &waiter->timer, HF_TIME_NEVER);
@@ -393,7 +393,8 @@ void hf_wait_over(struct hf_op *op)
          * need not poll yet. The next waiter only starts to watch. */
         hf_timers_set(
             timers_of(core), &next->timer,
-            hf_time_min(next->until, hf_time_add(core->now, hf_span_ms(1000))));
+            hf_time_min(next->until,
+                        hf_time_add(core->now, hf_duration_ms(1000))));
         watch(core, queue);
     } else {
         wake_first(core, queue);

@@ -315,7 +315,7 @@ static void collect_records(struct hf_op *op)
         if (op->core->options.in_arbiter)
             hf_page_fit(out);
     } else if (!finish_page(op)) {
-        hf_op_wake_at(op, hf_time_add(op->core->now, hf_span_ms(1)));
+        hf_op_wake_at(op, hf_time_add(op->core->now, hf_duration_ms(1)));
         return;
     }
     next_lease(op);

@@ -276,7 +276,8 @@ static void add_result(const struct step *step, struct hf_event *event)
          * written into the result how long the key was held, so compute the
          * time of the release from that duration. */
         if (!event->wall_ms && ran->age_ms && event->kind == HF_EVENT_RELEASED)
-            event->wall_ms = hf_sum_ns(ran->who.since_wall_ms, ran->age_ms);
+            event->wall_ms =
+                hf_add_saturated(ran->who.since_wall_ms, ran->age_ms);
     }
 }
 

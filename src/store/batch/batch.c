@@ -39,12 +39,12 @@ enum {
  * Queued reads and queued writes are sent in alternating turns. A turn waits at
  * most this long for the answers of the previous turn.
  */
-#define TURN_MAX hf_span_ms(20)
+#define TURN_MAX hf_duration_ms(20)
 /*
  * If a group has had no answer for this long, the answer may be lost. Other
  * requests then stop waiting for that group.
  */
-#define STALL hf_span_ms(1000)
+#define STALL hf_duration_ms(1000)
 /*
  * The `tag` of a request that this store has queued. The `link` of such a
  * request points to its struct member.

@@ -43,7 +43,7 @@
 enum { STARVED = 1 };
 
 /* How long a request waits for a usable connection before it fails. */
-#define WAIT_LIMIT hf_span_ms(5000)
+#define WAIT_LIMIT hf_duration_ms(5000)
 
 static struct hf_etcd *etcd_of(struct hf_store *store)
 {
@@ -307,7 +307,7 @@ static void run_due_work(struct hf_etcd *etcd)
     check_at = hf_etcd_round_tick(etcd);
     check_at = hf_time_min(check_at, hf_etcd_last_seen_tick(etcd));
     if (etcd->recheck_waiting || hf_time_reached(etcd->give_up_at, etcd->now)) {
-        etcd->give_up_at = hf_time_add(etcd->now, hf_span_ms(200));
+        etcd->give_up_at = hf_time_add(etcd->now, hf_duration_ms(200));
         start_waiting(etcd);
     }
     etcd->wake_at = hf_time_min(check_at, hf_etcd_renew_tick(etcd));

@@ -35,7 +35,7 @@ struct hf_etcd_options {
     /* How often to compact etcd's history. 0 means five minutes. Shorter
      * periods are only for tests, because they weaken the checks for lost
      * data. */
-    struct hf_span compact_every;
+    struct hf_duration compact_every;
     /* Accept versions of etcd that are known to break locks. */
     bool allow_unsafe;
     /*

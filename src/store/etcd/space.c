@@ -18,9 +18,9 @@
 #include "store/etcd/watch/watch.h"
 
 enum { PERCENT_MAX = 80, MIB = 1024 * 1024 };
-#define ASK_EVERY hf_span_ms(2000)
-#define COMPACT_EVERY hf_span_ms(5 * 60 * 1000)
-#define COMPACT_HALF_FULL hf_span_ms(60 * 1000)
+#define ASK_EVERY hf_duration_ms(2000)
+#define COMPACT_EVERY hf_duration_ms(5 * 60 * 1000)
+#define COMPACT_HALF_FULL hf_duration_ms(60 * 1000)
 #define QUOTA_DEFAULT (INT64_C(2048) * MIB) /* etcd's default */
 
 static const char alarm_text[] =
@@ -94,7 +94,7 @@ void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
 }
 
-static struct hf_span compaction_period(const struct hf_etcd *etcd)
+static struct hf_duration compaction_period(const struct hf_etcd *etcd)
 {
     if (etcd->compact_every.ns)
         return etcd->compact_every;
@@ -130,7 +130,7 @@ void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task)
  */
 static struct hf_time compact_if_due(struct hf_etcd *etcd)
 {
-    struct hf_span every = compaction_period(etcd);
+    struct hf_duration every = compaction_period(etcd);
     struct hf_task *task = NULL;
     struct hf_build build;
     Hf__TxnRequest *txn;

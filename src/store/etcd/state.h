@@ -213,8 +213,8 @@ struct hf_etcd {
 
     /* ---- the state of space.c ---- */
     struct hf_time compacted_at;
-    struct hf_span compact_every; /* 0 means the default period */
-    uint64_t compact_to;          /* the revision for the next compaction */
+    struct hf_duration compact_every; /* 0 means the default period */
+    uint64_t compact_to;              /* the revision for the next compaction */
     /* The revision for the current compaction, which waits until etcd confirms
      * that the store record is unchanged. */
     uint64_t compact_now;

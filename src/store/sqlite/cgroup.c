@@ -21,7 +21,7 @@
  * the kernel. The limit is short because this process keeps the database locked
  * meanwhile, so all other processes wait too.
  */
-#define KILL_LIMIT hf_span_ms(1000)
+#define KILL_LIMIT hf_duration_ms(1000)
 
 /*
  * Write the path of the parent directory to `to`. Returns false if the parent

@@ -401,7 +401,7 @@ void hf_db_recover(struct hf_db *db, uint64_t revision, int64_t grace_ms)
 {
     struct hf_db_meta *meta = &db->meta;
     struct hf_time end =
-        hf_time_add(db->sys->steady(db->sys), hf_span_ms(grace_ms));
+        hf_time_add(db->sys->steady(db->sys), hf_duration_ms(grace_ms));
 
     meta->revision = meta->compacted = MAX(meta->revision, revision);
     db->issued = MAX(db->issued, meta->revision);

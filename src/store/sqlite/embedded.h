@@ -125,7 +125,7 @@ struct hf_sqlite {
     /* Skip the checks of owners and modes. A read-only handle can then read
      * files that a writing handle would refuse. */
     bool skips_owner_checks;
-    struct hf_span lock_limit;
+    struct hf_duration lock_limit;
     /* The time limit of the current request (see store.h), or 0 if it has
      * none. */
     struct hf_time block_until;

@@ -29,7 +29,7 @@
 
 static struct hf_time from_now(struct hf_sqlite *sq, int64_t ttl_ms)
 {
-    return hf_time_add(sq->sys->steady(sq->sys), hf_span_ms(ttl_ms));
+    return hf_time_add(sq->sys->steady(sq->sys), hf_duration_ms(ttl_ms));
 }
 
 struct hf_sqlite_lease *hf_sqlite_own_lease(struct hf_sqlite *sq,
@@ -301,9 +301,9 @@ static void show_lease(struct hf_sqlite *sq, struct hf_store_request *request)
 
     hf_sqlite_session_examine_lease(sq, request->lease, &found);
     request->remaining_ms =
-        found.expires.ns
-            ? hf_span_to_ms_up(hf_time_since(found.expires, from_now(sq, 0)))
-            : request->ttl_ms;
+        found.expires.ns ? hf_duration_to_ms_up(
+                               hf_time_since(found.expires, from_now(sq, 0)))
+                         : request->ttl_ms;
     /* After a reboot, report a lease without a session file as dead. A
      * read-only handle still sees such leases, because it cannot remove
      * them. */

@@ -39,7 +39,7 @@ static struct hf_owner_lease *find_lease(struct hf_owner *owner, hf_lease_id id)
 
 static void extend_lease(struct hf_owner *owner, struct hf_owner_lease *lease)
 {
-    lease->expires = hf_time_add(owner->turn, hf_span_ms(lease->ttl_ms));
+    lease->expires = hf_time_add(owner->turn, hf_duration_ms(lease->ttl_ms));
     hf_timers_set(&owner->expiries, &lease->expiry, lease->expires);
 }
 
@@ -93,7 +93,7 @@ static void settle_leases(struct hf_owner *owner, bool is_committed)
 static void begin_turn(struct hf_owner *owner, struct hf_time now)
 {
     int64_t gap_ms = owner->turn.ns
-                         ? hf_span_to_ms_up(hf_time_since(now, owner->turn))
+                         ? hf_duration_to_ms_up(hf_time_since(now, owner->turn))
                          : INT64_MAX;
     struct hf_owner_lease *lease;
 
@@ -166,7 +166,7 @@ static void sweep(struct hf_owner *owner)
     struct hf_db *db = &owner->db;
     struct hf_timer *timer;
 
-    owner->next_sweep = hf_time_add(owner->turn, hf_span_ms(TICK_MS));
+    owner->next_sweep = hf_time_add(owner->turn, hf_duration_ms(TICK_MS));
     if (db->meta.grace_until &&
         (db->meta.grace_until <= db->now.ns || hf_owner_is_resumed(owner)))
         db->meta.grace_until = 0;
@@ -314,7 +314,7 @@ static int owner_fd(struct hf_store *store)
 static struct hf_time owner_wake_at(struct hf_store *store)
 {
     const struct hf_owner *owner = (struct hf_owner *)store;
-    struct hf_time tick = hf_time_add(owner->turn, hf_span_ms(TICK_MS));
+    struct hf_time tick = hf_time_add(owner->turn, hf_duration_ms(TICK_MS));
 
     if (owner->db.ready.first || owner->queue.first || owner->has_new_watch)
         return (struct hf_time){INT64_MIN};

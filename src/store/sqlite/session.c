@@ -110,7 +110,7 @@ bool hf_sqlite_session_is_intact(struct hf_sqlite *sq,
  */
 static int64_t booted_wall_ns(struct hf_sys *sys)
 {
-    return hf_sum_ns(sys->wall(sys).ns, -sys->steady(sys).ns);
+    return hf_add_saturated(sys->wall(sys).ns, -sys->steady(sys).ns);
 }
 
 /*
@@ -125,10 +125,10 @@ bool hf_sqlite_session_is_of_this_boot(struct hf_sqlite *sq,
 {
     /* This tolerance is shorter than any reboot, and longer than the delay
      * between reading the two clocks. */
-    const int64_t tolerance_ns = hf_span_ms(5000).ns;
+    const int64_t tolerance_ns = hf_duration_ms(5000).ns;
     struct hf_time renewed_at =
         hf_time_sub((struct hf_time){session->term.expires},
-                    hf_span_ms(session->term.ttl_ms));
+                    hf_duration_ms(session->term.ttl_ms));
     int64_t booted;
 
     if (hf_sqlite_is_same(session->job.boot, sq->boot))

@@ -18,7 +18,7 @@ struct hf_sqlite_options {
     /* How long to wait for the store lock, which other processes hold during
      * their transactions. Unless `read_only` is set, the wait is repeated, up
      * to 30 times in all, as long as other processes commit. */
-    struct hf_span lock_limit;
+    struct hf_duration lock_limit;
     /* Open what exists and change nothing: do not create or repair anything. A
      * store that does not exist then looks like an empty one. */
     bool read_only;

@@ -42,12 +42,12 @@ enum {
 /* Return how long the current request may still wait for other processes. */
 static int64_t wait_limit_ms(const struct hf_sqlite *sq)
 {
-    struct hf_span left = sq->lock_limit;
+    struct hf_duration left = sq->lock_limit;
 
     if (sq->block_until.ns)
         left = hf_time_since(sq->block_until, sq->sys->steady(sq->sys));
     left.ns = MAX(0, MIN(left.ns, sq->lock_limit.ns));
-    return hf_span_to_ms_up(left);
+    return hf_duration_to_ms_up(left);
 }
 
 /*
@@ -84,9 +84,10 @@ static struct timespec last_write(struct hf_sqlite *sq)
  * during a wait of `limit`. The limit is meant for a process that is stuck with
  * the lock, not for many that take it in turn. Returns 0 or -errno.
  */
-static int lock_unless_stuck(struct hf_sqlite *sq, int fd, struct hf_span limit)
+static int lock_unless_stuck(struct hf_sqlite *sq, int fd,
+                             struct hf_duration limit)
 {
-    int got = sq->sys->lock(sq->sys, fd, HF_LOCK_EXCLUSIVE, hf_span_ms(0));
+    int got = sq->sys->lock(sq->sys, fd, HF_LOCK_EXCLUSIVE, hf_duration_ms(0));
     struct timespec before = {.tv_nsec = -1};
 
     for (int waits = 0; got == -ETIMEDOUT && waits < WAITS_MAX; waits++) {
@@ -104,7 +105,7 @@ static int lock_unless_stuck(struct hf_sqlite *sq, int fd, struct hf_span limit)
 static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
                       const char *path)
 {
-    struct hf_span limit = hf_span_ms(wait_limit_ms(sq));
+    struct hf_duration limit = hf_duration_ms(wait_limit_ms(sq));
     char who[HF_SQLITE_HOLDER_SIZE];
     int got;
 

@@ -86,10 +86,10 @@ static int64_t check_put(struct hf_db *db, struct hf_store_request *request,
     int64_t ttl_ms = put->lease ? db->mode->lease_ttl_ms(db, put->lease) : 0;
 
     if (is_barred_by_grace(db, put)) {
-        struct hf_span left = {db->meta.grace_until - db->now.ns};
+        struct hf_duration left = {db->meta.grace_until - db->now.ns};
 
         request->outcome = HF_OUTCOME_FAILED;
-        request->remaining_ms = hf_span_to_ms_up(left);
+        request->remaining_ms = hf_duration_to_ms_up(left);
         hf_error_set(&request->error, HF_ERR_SUSPENDED,
                      "%s was lost or replaced: earlier jobs may still be "
                      "running; new locks are granted in %lld s at the latest",

@@ -339,5 +339,5 @@ void hf_sqlite_poll(struct hf_sqlite *sq, struct hf_time now,
         factor = PREDECESSOR_FACTOR;
     (void)sq->sys->random(sq->sys, &jitter, sizeof(jitter));
     sq->poll_at = hf_time_add(
-        now, hf_span_ms(factor * (POLL_MS + jitter % POLL_JITTER_MS)));
+        now, hf_duration_ms(factor * (POLL_MS + jitter % POLL_JITTER_MS)));
 }

@@ -22,7 +22,7 @@
 enum { TEXT_MAX = 1 << 24, FRAME_HEAD = 5, WATCH_ANSWERS_MAX = 1024 };
 
 /* How long to wait for an answer from etcd before it counts as missing. */
-#define PATIENCE hf_span_ms(10000)
+#define PATIENCE hf_duration_ms(10000)
 
 static const ProtobufCMessageDescriptor *const answer_types[ETCD_METHODS] = {
     [ETCD_RANGE] = &hf__range_response__descriptor,

@@ -521,7 +521,7 @@ static void acquire_at_expiry(struct thread *thread)
     open_session(thread, acquisition);
     ends_at = machine_when(
         arbiter, hf_time_add(machine_steady(arbiter),
-                             (struct hf_span){session->ttl * 101 / 100}));
+                             (struct hf_duration){session->ttl * 101 / 100}));
     task_sleep(ends_at - world.now - between(&thread->random, 0, 6 * MS));
     if (session->id[0] && !taps_are_suspended())
         acquire(thread, acquisition);

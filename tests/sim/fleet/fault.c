@@ -351,7 +351,7 @@ static void damage(struct fault *fault)
 static void trim(struct fault *fault)
 {
     struct server *server = server_of(fault);
-    int64_t until = hf_sum_ns(world.now, fault->duration);
+    int64_t until = hf_add_saturated(world.now, fault->duration);
     int64_t pause_max = between(&fault->random, 200 * MS, 5 * SECOND);
 
     SAY("the trail of %s is full", server->machine->name);
@@ -386,7 +386,7 @@ static void stop_arbiter(struct fault *fault)
  */
 static void roll(struct fault *fault)
 {
-    int64_t until = hf_sum_ns(world.now, fault->duration);
+    int64_t until = hf_add_saturated(world.now, fault->duration);
     int64_t pause = between(&fault->random, SECOND, 12 * SECOND);
     size_t next = below(fault, fleet.plan.server_count);
 

@@ -77,7 +77,7 @@ static void take_answer(struct sim_client *client,
     world_log(DETAIL_VERBOSE, client->machine->name, "from %s: %d %.4000s",
               connection->socket->remote->name, packet->status, packet->data);
     call->status = packet->status;
-    call->retry_after = hf_span_ms(1000 * packet->retry_after_s);
+    call->retry_after = hf_duration_ms(1000 * packet->retry_after_s);
     (void)hf_buf_add(&call->answer, packet->data, packet->size);
     call->conn = NULL;
     connection->call = NULL;

@@ -435,12 +435,12 @@ void lockrun(struct run *run)
     const struct lockrun_options options = {
         .class_name = fleet.classes[plan->class].name,
         .mode = run->is_shared ? HF_SHARED : HF_EXCLUSIVE,
-        .ttl = {.is_given = true, .span = {plan->ttl}},
-        .wait = {.is_given = true, .span = {run->wait}},
-        .jitter = {.is_given = run->jitter > 0, .span = {run->jitter}},
+        .ttl = {.is_given = true, .duration = {plan->ttl}},
+        .wait = {.is_given = true, .duration = {run->wait}},
+        .jitter = {.is_given = run->jitter > 0, .duration = {run->jitter}},
         .slots = {.is_given = plan->slots > 0, .number = plan->slots},
         .expect_every = {.is_given = plan->is_expected,
-                         .span = {3600 * SECOND}},
+                         .duration = {3600 * SECOND}},
         .restarts = plan->restarts,
     };
     struct process process = {

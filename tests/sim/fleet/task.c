@@ -194,7 +194,7 @@ void task_wait(int64_t until)
 void task_sleep(int64_t duration)
 {
     current->is_sleeping = true;
-    suspend(hf_sum_ns(world.now, duration));
+    suspend(hf_add_saturated(world.now, duration));
     current->is_sleeping = false;
 }
 

@@ -141,7 +141,7 @@ bool machine_is_paused(const struct machine *machine)
 void machine_pause(struct machine *machine, int64_t duration)
 {
     machine->paused_until =
-        MAX(machine->paused_until, hf_sum_ns(world.now, duration));
+        MAX(machine->paused_until, hf_add_saturated(world.now, duration));
 }
 
 static struct hf_time read_steady(struct hf_sys *sys)

@@ -14,7 +14,7 @@
  * rate_ppm/10^6) times the true speed. |rate_ppm| must be below 500,000.
  */
 struct hf_sim_clock {
-    struct hf_span ahead;
+    struct hf_duration ahead;
     int32_t rate_ppm;
 };
 
@@ -32,7 +32,7 @@ static inline struct hf_time hf_sim_clock_read(struct hf_sim_clock clock,
 {
     int64_t ns = hf_sim_clock_scale(now.ns, 1000000 + clock.rate_ppm, 1000000);
 
-    return (struct hf_time){hf_sum_ns(ns, clock.ahead.ns)};
+    return (struct hf_time){hf_add_saturated(ns, clock.ahead.ns)};
 }
 
 /* The first moment of the world's time at which the clock shows `reading`. */
@@ -44,7 +44,7 @@ static inline struct hf_time hf_sim_clock_when(struct hf_sim_clock clock,
 
     if (reading.ns == INT64_MAX)
         return HF_TIME_NEVER;
-    ns = hf_sum_ns(reading.ns, -clock.ahead.ns);
+    ns = hf_add_saturated(reading.ns, -clock.ahead.ns);
     if (ns <= 0)
         return (struct hf_time){0};
     when.ns = hf_sim_clock_scale(ns, 1000000, 1000000 + clock.rate_ppm);

@@ -51,14 +51,15 @@ struct sim_lease *sim_lease_insert(struct sim_state *state,
 /*
  * Convert `ttl_ms` on the store's clock into a duration in true simulated time.
  */
-static struct hf_span world_span(const struct sim_state *state, int64_t ttl_ms)
+static struct hf_duration world_duration(const struct sim_state *state,
+                                         int64_t ttl_ms)
 {
-    struct hf_span span = hf_span_ms(ttl_ms);
+    struct hf_duration duration = hf_duration_ms(ttl_ms);
     int64_t rate = 1000000 + state->options.rate_ppm;
 
     /* Add 1 ns, so that rounding never ends a lease early. */
-    span.ns = hf_sim_clock_scale(span.ns, 1000000, rate) + 1;
-    return span;
+    duration.ns = hf_sim_clock_scale(duration.ns, 1000000, rate) + 1;
+    return duration;
 }
 
 struct sim_lease *sim_lease_new(struct sim_state *state, uint32_t process,
@@ -82,25 +83,27 @@ struct sim_lease *sim_lease_new(struct sim_state *state, uint32_t process,
     return lease;
 }
 
-static struct hf_span random_span(struct sim_state *state, struct hf_span most)
+static struct hf_duration random_duration(struct sim_state *state,
+                                          struct hf_duration most)
 {
     if (most.ns <= 0)
-        return (struct hf_span){0};
-    return (struct hf_span){hf_sim_random_range(&state->random, 0, most.ns)};
+        return (struct hf_duration){0};
+    return (struct hf_duration){
+        hf_sim_random_range(&state->random, 0, most.ns)};
 }
 
 void sim_lease_renew(struct sim_state *state, struct sim_lease *lease)
 {
     const struct hf_sim_faults *faults = &state->options.faults;
-    struct hf_span ttl = world_span(state, lease->ttl_ms);
+    struct hf_duration ttl = world_duration(state, lease->ttl_ms);
 
     lease->lapses = hf_time_add(state->now, ttl);
     lease->removal = HF_TIME_NEVER;
     if (state->options.expires_by_itself)
-        lease->removal =
-            hf_time_add(lease->lapses, random_span(state, faults->expiry_max));
+        lease->removal = hf_time_add(
+            lease->lapses, random_duration(state, faults->expiry_max));
     if (hf_sim_random_hits(&state->random, faults->lease_early))
-        lease->removal = hf_time_add(state->now, random_span(state, ttl));
+        lease->removal = hf_time_add(state->now, random_duration(state, ttl));
     state->removal_hint = hf_time_min(state->removal_hint, lease->removal);
 }
 
@@ -145,7 +148,7 @@ enum hf_lease_proof sim_lease_proof(const struct sim_state *state,
 int64_t sim_lease_remaining_ms(const struct sim_state *state,
                                const struct sim_lease *lease)
 {
-    struct hf_span left = hf_time_since(lease->lapses, state->now);
+    struct hf_duration left = hf_time_since(lease->lapses, state->now);
     int64_t ns =
         hf_sim_clock_scale(left.ns, 1000000 + state->options.rate_ppm, 1000000);
 

@@ -81,13 +81,13 @@ static void ready_remove(struct sim_op *op)
         op->handle->ready_end = link;
 }
 
-struct hf_span sim_random_delay(struct sim_state *state)
+struct hf_duration sim_random_delay(struct sim_state *state)
 {
     int64_t most = state->options.faults.delay_max.ns;
 
     if (most <= 0)
-        return (struct hf_span){0};
-    return (struct hf_span){hf_sim_random_range(&state->random, 0, most)};
+        return (struct hf_duration){0};
+    return (struct hf_duration){hf_sim_random_range(&state->random, 0, most)};
 }
 
 void sim_answer_later(struct hf_sim_world *world, struct sim_op *op)
@@ -334,7 +334,7 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
     struct sim_handle *handle = handle_of(store);
     struct hf_sim_world *world = handle->world;
     struct sim_state *state = &world->state;
-    struct hf_span delay;
+    struct hf_duration delay;
     struct sim_op *op = op_new(world);
 
     (void)now; /* The world has its own clock. */
@@ -354,7 +354,7 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
     delay = sim_random_delay(state);
     op->answer_at = hf_time_add(state->now, delay);
     if (op->fate == SIM_UNKNOWN_LATE) {
-        struct hf_span late = {hf_sim_random_range(
+        struct hf_duration late = {hf_sim_random_range(
             &state->random, 0, state->options.faults.late_max.ns)};
 
         orphan(world, op->process, request, hf_time_add(state->now, late));
@@ -364,7 +364,7 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
         return;
     }
     op->stage = SIM_COMING;
-    op->at = hf_time_add(state->now, (struct hf_span){hf_sim_random_range(
+    op->at = hf_time_add(state->now, (struct hf_duration){hf_sim_random_range(
                                          &state->random, 0, delay.ns)});
     sim_heap_push(&world->heap, op);
 }

@@ -46,13 +46,13 @@ struct hf_sim_faults {
      * An answer takes up to this long. The request is executed at a random time
      * between its submission and its answer.
      */
-    struct hf_span delay_max;
-    struct hf_span late_max; /* See `unknown_late`. */
+    struct hf_duration delay_max;
+    struct hf_duration late_max; /* See `unknown_late`. */
     /*
      * With `expires_by_itself`, an expired lease is removed up to this much
      * later.
      */
-    struct hf_span expiry_max;
+    struct hf_duration expiry_max;
     /*
      * The remaining faults break the contract, but have occurred in real
      * stores.

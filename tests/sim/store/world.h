@@ -34,7 +34,7 @@ struct sim_handle {
 };
 
 /* Return a random delay from 0 to faults.delay_max. */
-struct hf_span sim_random_delay(struct sim_state *state);
+struct hf_duration sim_random_delay(struct sim_state *state);
 /*
  * Deliver the answer at the time op->answer_at, or at once if that time has
  * come.

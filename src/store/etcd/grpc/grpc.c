@@ -20,22 +20,22 @@ enum { RETRY_MS = 100 };
  * last resort. With its default settings, etcd itself gives up a call after 7
  * s, and grpc_failover.c leaves a silent member earlier if another one answers.
  */
-#define CALL_LIMIT hf_span_ms(30000)
-#define CONNECT_LIMIT hf_span_ms(10000)
+#define CALL_LIMIT hf_duration_ms(30000)
+#define CONNECT_LIMIT hf_duration_ms(10000)
 /*
  * Shorter limits for the extra connections that hf_grpc_beside opens to test or
  * compare members. Those connections carry no client request, so no request
  * fails when these limits expire.
  */
-#define SIDE_CALL_LIMIT hf_span_ms(4000)
-#define SIDE_CONNECT_LIMIT hf_span_ms(2000)
+#define SIDE_CALL_LIMIT hf_duration_ms(4000)
+#define SIDE_CONNECT_LIMIT hf_duration_ms(2000)
 /*
  * A ping is sent when nothing has arrived for PING_AFTER. That time must not be
  * much shorter, because etcd disconnects clients that ping more often than
  * every 5 s.
  */
-#define PING_AFTER hf_span_ms(10000)
-#define PONG_LIMIT hf_span_ms(5000)
+#define PING_AFTER hf_duration_ms(10000)
+#define PONG_LIMIT hf_duration_ms(5000)
 
 /* For each state of the connection, the states that may follow it. */
 #define TO(state) (1U << (state))
@@ -117,7 +117,7 @@ void hf_grpc_fail(struct hf_grpc *grpc, const char *why, struct hf_time now)
 {
     size_t count = hf_grpc_endpoint_count(grpc);
     uint64_t seed = (uint64_t)now.ns;
-    struct hf_span pause = {0};
+    struct hf_duration pause = {0};
 
     hf_endpoint_describe(&grpc->member, why, grpc->why, sizeof(grpc->why));
     disconnect(grpc);
@@ -203,7 +203,7 @@ static struct hf_time ping_at(const struct hf_grpc *grpc)
     /* An unanswered ping closes the connection, which fails all open calls. So
      * allow more time for the answer while calls are open. In the meantime
      * grpc_failover.c probes the members, and switches if another one works. */
-    struct hf_span limit = hf_grpc_oldest(grpc) ? CALL_LIMIT : PONG_LIMIT;
+    struct hf_duration limit = hf_grpc_oldest(grpc) ? CALL_LIMIT : PONG_LIMIT;
 
     return grpc->has_pinged ? hf_time_add(grpc->pinged, limit)
                             : hf_time_add(grpc->heard, PING_AFTER);
@@ -403,7 +403,7 @@ void hf_grpc_leave(struct hf_grpc *grpc, const char *why, struct hf_time now)
     /* Pause before the next attempt. All members may give the same bad answer
      * immediately, and that must not become a busy loop. */
     if (hf_time_reached(grpc->until, now))
-        grpc->until = hf_time_add(now, hf_span_ms(RETRY_MS));
+        grpc->until = hf_time_add(now, hf_duration_ms(RETRY_MS));
 }
 
 bool hf_grpc_set_auth_token(struct hf_grpc *grpc, const char *auth_token)

@@ -11,18 +11,18 @@
 
 #include "store/etcd/grpc/grpc_state.h"
 
-#define CHECK_EVERY hf_span_ms(50)
-#define PROBE_EVERY hf_span_ms(200)
+#define CHECK_EVERY hf_duration_ms(50)
+#define PROBE_EVERY hf_duration_ms(200)
 /* An election takes up to this long, so we stay with a silent member for at
  * least this long, even if another member answers. */
-#define PATIENCE hf_span_ms(2000)
+#define PATIENCE hf_duration_ms(2000)
 /*
  * If recent calls were slow, we stay with a silent member for longer than
  * PATIENCE. The extra time is the duration of the slowest recent call, up to
  * SLOWEST_MAX. A call counts as recent for SLOWEST_FOR.
  */
-#define SLOWEST_FOR hf_span_ms(10000)
-#define SLOWEST_MAX hf_span_ms(6000)
+#define SLOWEST_FOR hf_duration_ms(10000)
+#define SLOWEST_MAX hf_duration_ms(6000)
 /*
  * A member lags while its probes take at least LAGGING_PROBE. After it has
  * lagged for LAGGING_LIMIT, we switch to a member whose probe takes at most
@@ -33,8 +33,8 @@
  * answer, and a follower needs two, so the leader takes about half the time.
  */
 enum { QUICKER_PERCENT = 60 };
-#define LAGGING_PROBE hf_span_ms(1000)
-#define LAGGING_LIMIT hf_span_ms(1000)
+#define LAGGING_PROBE hf_duration_ms(1000)
+#define LAGGING_LIMIT hf_duration_ms(1000)
 
 /* Returns the header of the answer to `call`, or zeros if the answer has none.
  * Every answer of etcd begins with a short header, as protobuf field 1. */
@@ -100,7 +100,7 @@ static bool shows_progress(const struct hf_rpc *call)
 static void note_delay(struct hf_grpc *grpc, struct hf_time since,
                        struct hf_time now)
 {
-    struct hf_span delay = hf_time_since(now, since);
+    struct hf_duration delay = hf_time_since(now, since);
 
     if (delay.ns < grpc->slowest.ns &&
         !hf_time_reached(grpc->slowest_until, now))
@@ -114,7 +114,7 @@ static void note_delay(struct hf_grpc *grpc, struct hf_time since,
  */
 static void note_lag(struct hf_grpc *grpc, struct hf_time now)
 {
-    struct hf_span delay = hf_time_since(now, grpc->probe.started);
+    struct hf_duration delay = hf_time_since(now, grpc->probe.started);
     bool is_lagging = delay.ns >= LAGGING_PROBE.ns;
 
     grpc->probe_delay = delay;
@@ -192,7 +192,7 @@ static void run_search(struct hf_grpc *grpc, struct hf_time now)
 
             side->probe_delay = has_progress
                                     ? hf_time_since(now, side->probe.started)
-                                    : (struct hf_span){INT64_MAX};
+                                    : (struct hf_duration){INT64_MAX};
             if (has_progress && !search->winner) {
                 search->winner = side;
                 search->won_at = now;

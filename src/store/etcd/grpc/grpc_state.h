@@ -11,7 +11,7 @@
 #include "store/etcd/grpc/grpc.h"
 
 /* When a call has waited this long, the member is probed with a read. */
-#define OVERDUE hf_span_ms(500)
+#define OVERDUE hf_duration_ms(500)
 
 enum grpc_state {
     WAITING,    /* for the next attempt to connect */
@@ -61,14 +61,14 @@ struct hf_grpc {
      * that on this connection, when the attempt to connect began. */
     struct hf_time progress;
     uint64_t term; /* the newest Raft term seen on this connection */
-    struct hf_span slowest;
+    struct hf_duration slowest;
     struct hf_time slowest_until;
     struct hf_rpc probe; /* the linearizable read that tests the member */
     struct hf_time probe_at;
     /* How long the last successful probe took. The value is INT64_MAX ns until
      * a probe has shown that the member has a quorum. On a side handle, each
      * failed probe sets the value to INT64_MAX ns again. */
-    struct hf_span probe_delay;
+    struct hf_duration probe_delay;
     /* The member has answered every probe since lagging_since very slowly. */
     bool is_lagging;
     struct hf_time lagging_since;

@@ -22,7 +22,7 @@
 #include "store/etcd/pb.h"
 #include "store/etcd/state.h"
 
-#define BEAT_EVERY hf_span_ms(500)
+#define BEAT_EVERY hf_duration_ms(500)
 enum {
     /* The only purpose of this TTL is that etcd eventually removes the
      * heartbeat lease of a dead handle. */

@@ -43,8 +43,8 @@ enum {
     KEYS_FEW = 16
 };
 
-#define KEEP_EVERY hf_span_ms(60 * 60 * 1000)
-#define RETRY_AFTER hf_span_ms(1000)
+#define KEEP_EVERY hf_duration_ms(60 * 60 * 1000)
+#define RETRY_AFTER hf_duration_ms(1000)
 
 struct hf_etcd_lease *hf_etcd_lease_find(struct hf_etcd *etcd, hf_lease_id id)
 {
@@ -136,7 +136,7 @@ void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task)
         }
     }
     if (task->call.end != HF_RPC_ANSWERED || task->call.status != HF_RPC_OK)
-        etcd->keep_at = hf_time_add(etcd->now, hf_span_ms(60000));
+        etcd->keep_at = hf_time_add(etcd->now, hf_duration_ms(60000));
     hf_task_free(task);
 }
 

@@ -28,13 +28,13 @@ enum { READS, WRITES };
  * that is not full is sent GATHER after the previous page. If the previous page
  * has no answer yet, the delay is GATHER_BEHIND.
  */
-#define GATHER hf_span_ms(8)
-#define GATHER_BEHIND hf_span_ms(50)
+#define GATHER hf_duration_ms(8)
+#define GATHER_BEHIND hf_duration_ms(50)
 /*
  * If a page of reads takes longer than SLOW, background work is throttled for
  * SPARE times as long as the page took.
  */
-#define SLOW hf_span_ms(250)
+#define SLOW hf_duration_ms(250)
 enum { SPARE = 4 };
 
 static void enqueue(struct hf_etcd *etcd, int queue, struct hf_task *task)
@@ -95,7 +95,7 @@ static void answer_show(struct hf_etcd *etcd, struct hf_task *task,
              hf_etcd_is_private(lease))
         request->remaining_ms =
             (hf_time_since(lease->timer.at, etcd->sys->steady(etcd->sys)).ns -
-             hf_span_ms(lease->ttl_ms).ns / 100) /
+             hf_duration_ms(lease->ttl_ms).ns / 100) /
             1000000;
     else
         request->is_upper_bound = true;
@@ -385,7 +385,7 @@ static void handle_record_written(struct hf_etcd *etcd, struct hf_task *member)
 void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
-    struct hf_span took = hf_time_since(etcd->now, task->since);
+    struct hf_duration took = hf_time_since(etcd->now, task->since);
     struct hf_task *next;
 
     etcd->renewals[task->is_reading ? READS : WRITES].in_flight--;
@@ -395,10 +395,10 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
      * instead of compares. Otherwise one client whose compares keep failing
      * could force all other renewals to be sent twice. */
     if (task->is_compared && task->call.end == HF_RPC_UNSENT)
-        etcd->compare_at = hf_time_add(etcd->now, hf_span_ms(5000));
+        etcd->compare_at = hf_time_add(etcd->now, hf_duration_ms(5000));
     if (answer && task->is_reading && took.ns > SLOW.ns)
         etcd->slow_until =
-            hf_time_add(etcd->now, (struct hf_span){SPARE * took.ns});
+            hf_time_add(etcd->now, (struct hf_duration){SPARE * took.ns});
     for (struct hf_task *member = task->members; member; member = next) {
         const Hf__TxnResponse *child = hf_etcd_txn_at(answer, member->index);
         const Hf__RangeResponse *range =

@@ -37,8 +37,8 @@ enum {
     KEYS_PAUSE = 20
 };
 
-#define SWEEP_EVERY hf_span_ms(60000)
-#define SWEEP_SOON hf_span_ms(1000)
+#define SWEEP_EVERY hf_duration_ms(60000)
+#define SWEEP_SOON hf_duration_ms(1000)
 
 void hf_etcd_sweep_soon(struct hf_etcd *etcd)
 {
@@ -208,7 +208,7 @@ static struct hf_time pause_until(const struct hf_etcd *etcd,
 {
     return hf_time_add(
         etcd->now,
-        (struct hf_span){factor * hf_time_since(etcd->now, began).ns});
+        (struct hf_duration){factor * hf_time_since(etcd->now, began).ns});
 }
 
 static void finish_keys(struct hf_etcd *etcd)

@@ -33,7 +33,7 @@ enum { RECORD_VERSION = 2, RECORD_SIZE = 128 };
  */
 enum { HAND_OVER_PAGES_MAX = 50 };
 
-#define RETRY_AFTER hf_span_ms(1000)
+#define RETRY_AFTER hf_duration_ms(1000)
 /*
  * Limits for hf_etcd_timers_are_stuck. The timers count as stuck if a call that
  * expires or adopts leases has had no answer for HANGS_AFTER. They also count
@@ -41,14 +41,14 @@ enum { HAND_OVER_PAGES_MAX = 50 };
  * longer than RETRY_AFTER, so that the timers still count as stuck between one
  * failed try and the next.
  */
-#define HANGS_AFTER hf_span_ms(5000)
-#define FAILURE_LASTS hf_span_ms(1500)
+#define HANGS_AFTER hf_duration_ms(5000)
+#define FAILURE_LASTS hf_duration_ms(1500)
 /*
  * Every handle runs a timer for a fixed-term lease. The handle that granted the
  * lease ends it first. The other handles wait this much longer, so that etcd
  * usually gets only one revocation.
  */
-#define FIXED_STAGGER hf_span_ms(500)
+#define FIXED_STAGGER hf_duration_ms(500)
 
 /* ---- the record ---------------------------------------------------------- */
 
@@ -117,15 +117,15 @@ void hf_etcd_set_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
 }
 
 /*
- * Return the end of a span that begins at `start`. The span is lengthened by
- * 1 %, because the client's clock may run slower than ours.
+ * Return the end of a duration that begins at `start`. The duration is
+ * lengthened by 1 %, because the client's clock may run slower than ours.
  */
 static struct hf_time end_of(struct hf_time start, int64_t span_ms)
 {
-    struct hf_span span = hf_span_ms(span_ms);
+    struct hf_duration duration = hf_duration_ms(span_ms);
 
-    span.ns += span.ns / 100;
-    return hf_time_add(start, span);
+    duration.ns += duration.ns / 100;
+    return hf_time_add(start, duration);
 }
 
 /*
@@ -214,7 +214,7 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
         hf_etcd_set_timer(
             etcd, lease,
             hf_time_add(end_of(etcd->sys->steady(etcd->sys), lease->ttl_ms),
-                        lease->is_own ? hf_span_ms(0) : FIXED_STAGGER));
+                        lease->is_own ? hf_duration_ms(0) : FIXED_STAGGER));
     else
         /* Check again later. If there is no living timekeeper by then, this
          * handle adopts the lease. */
@@ -461,7 +461,7 @@ static bool is_worth_handing_over(const struct hf_etcd *etcd,
                                   const struct hf_etcd_lease *lease)
 {
     struct hf_time overdue_at =
-        hf_time_add(lease->renewed_at, hf_span_ms(lease->ttl_ms / 2));
+        hf_time_add(lease->renewed_at, hf_duration_ms(lease->ttl_ms / 2));
 
     if (!lease->changed || lease->is_record_changing || lease->disturbed ||
         hf_etcd_is_private(lease))
@@ -482,7 +482,7 @@ static bool is_worth_handing_over(const struct hf_etcd *etcd,
 static Hf__Op *build_hand_over(struct hf_build *build,
                                struct hf_etcd_lease *lease)
 {
-    struct hf_span left = hf_time_since(lease->timer.at, build->etcd->now);
+    struct hf_duration left = hf_time_since(lease->timer.at, build->etcd->now);
     Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
     int64_t left_ms = 1; /* 0 would mean that there was no hand-over */
 
@@ -492,18 +492,18 @@ static Hf__Op *build_hand_over(struct hf_build *build,
     /* If another handle has granted a fixed-term lease, this handle's timer was
      * set to the TTL plus FIXED_STAGGER. So the time left may exceed the TTL.
      * Do not write more than the TTL into the record. */
-    if (left.ns > hf_span_ms(lease->ttl_ms).ns)
-        left = hf_span_ms(lease->ttl_ms);
+    if (left.ns > hf_duration_ms(lease->ttl_ms).ns)
+        left = hf_duration_ms(lease->ttl_ms);
     /* Another handle is the timekeeper, and may just have renewed the lease. So
      * the full TTL counts, as for an adoption (rule 5). */
     if (lease->keeper)
-        left = hf_span_ms(lease->ttl_ms);
+        left = hf_duration_ms(lease->ttl_ms);
     lease->own_revision = 0;
     hf_build_if(build, txn, hf_build_lease_key(build, "lease/", lease->id),
                 HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, lease->changed);
     if (!lease->has_lapsed && left.ns > 0)
-        left_ms = hf_span_to_ms_up(left);
+        left_ms = hf_duration_to_ms_up(left);
     txn->success[txn->n_success++] = put_record(build, lease, left_ms);
     return hf_build_txn_op(build, txn);
 }

@@ -18,8 +18,8 @@
  * that is not in use may change its address, and no failed connection would
  * reveal that.
  */
-#define INTERVAL hf_span_ms(30000)
-#define INTERVAL_MIN hf_span_ms(1000)
+#define INTERVAL hf_duration_ms(30000)
+#define INTERVAL_MIN hf_duration_ms(1000)
 
 struct name {
     struct hf_endpoint_list found; /* always has at least one entry */

@@ -27,13 +27,13 @@
 #include "store/etcd/task.h"
 #include "store/etcd/txn/txn_read.h"
 
-#define ROUND_EVERY hf_span_ms(5000)
+#define ROUND_EVERY hf_duration_ms(5000)
 /*
  * If etcd's NOSPACE or CORRUPT alarm aborts a round of checks, requests fail
  * with an error that names the alarm. They do so until a round passes or this
  * time is over. The time is long enough to try each member.
  */
-#define REFUSAL_LASTS hf_span_ms(10000)
+#define REFUSAL_LASTS hf_duration_ms(10000)
 /*
  * How long etcd is assumed to have a quorum after it has answered a transaction
  * of a round. This only selects the error for a request that has waited too
@@ -44,7 +44,7 @@
  * etcd.c). So if etcd has answered nothing during the whole wait, the request
  * gets the second error.
  */
-#define QUORUM_LASTS hf_span_ms(4000)
+#define QUORUM_LASTS hf_duration_ms(4000)
 /*
  * How often the canary key (see cluster.h) is written. A round normally detects
  * a rollback by reading our last put at its revision. That is impossible once
@@ -53,25 +53,25 @@
  * this period must be much less than the five minutes of history that
  * compaction normally leaves.
  */
-#define CANARY_EVERY hf_span_ms(60000)
+#define CANARY_EVERY hf_duration_ms(60000)
 /*
  * How long requests wait while the data of the etcd members is compared
  * (compare_members.c). There must be a limit, because a member may hang and
  * never answer.
  */
-#define AGREE_LIMIT hf_span_ms(300)
+#define AGREE_LIMIT hf_duration_ms(300)
 /*
  * The limit for a handle that has just started, has been sealed, or has passed
  * no round for ABSENCE. The store may have been restored elsewhere meanwhile,
  * which only the comparison shows.
  */
-#define AGREE_LIMIT_AFTER_ABSENCE hf_span_ms(2000)
-#define ABSENCE hf_span_ms(20000)
+#define AGREE_LIMIT_AFTER_ABSENCE hf_duration_ms(2000)
+#define ABSENCE hf_duration_ms(20000)
 /*
  * The same while the name of a member is being looked up for the first time.
  * With its defaults, the resolver answers or gives up within 30 s.
  */
-#define AGREE_LIMIT_WITH_LOOKUP hf_span_ms(35000)
+#define AGREE_LIMIT_WITH_LOOKUP hf_duration_ms(35000)
 
 /*
  * The buffer for building one call. It is enough for the longest key, or for
@@ -474,7 +474,7 @@ static void compare_members(struct hf_etcd *etcd)
 {
     bool was_absent = hf_time_reached(etcd->round.absent_at, etcd->now) &&
                       !etcd->checks.failed[0];
-    struct hf_span limit = AGREE_LIMIT;
+    struct hf_duration limit = AGREE_LIMIT;
 
     etcd->round.step = HF_STEP_AGREE;
     hf_etcd_comparison_start(etcd);

@@ -24,7 +24,7 @@ enum { FILE_VERSION = 1, FILE_SIZE = 4096 };
  * the background, so that a slow disk delays no renewal. Epochs and seals are
  * saved at once, before they are used.
  */
-#define SAVE_EVERY hf_span_ms(1000)
+#define SAVE_EVERY hf_duration_ms(1000)
 
 #define FIELD(name, member, kind)                                              \
     HF_FIELD_AS(name, struct hf_etcd_memory, member, kind, ALWAYS)
@@ -211,7 +211,7 @@ static void begin_minute(struct hf_etcd *etcd)
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
     struct hf_etcd_memory *memory = &last_seen->memory;
 
-    last_seen->minute_ends = hf_time_add(etcd->now, hf_span_ms(60000));
+    last_seen->minute_ends = hf_time_add(etcd->now, hf_duration_ms(60000));
     last_seen->is_dirty |= memory->ttl_ms != last_seen->ttl_ms ||
                            memory->arbiters != last_seen->arbiters;
     memory->ttl_ms = last_seen->ttl_ms;
@@ -233,7 +233,7 @@ struct hf_time hf_etcd_last_seen_tick(struct hf_etcd *etcd)
         hf_time_reached(last_seen->save_at, etcd->now))
         start_save(etcd);
     if (last_seen->is_saving)
-        return hf_time_add(etcd->now, hf_span_ms(100));
+        return hf_time_add(etcd->now, hf_duration_ms(100));
     return is_dirty(etcd) ? last_seen->save_at : HF_TIME_NEVER;
 }
 

@@ -541,8 +541,8 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
          * renewals, so every lost lease ends within the longest TTL after the
          * seal. Add 1 %, because the clients' clocks may run slower than
          * ours. */
-        etcd->lost_leases_end = hf_time_add(etcd->checks.sealed_at,
-                                            hf_span_ms(ttl_ms + ttl_ms / 100));
+        etcd->lost_leases_end = hf_time_add(
+            etcd->checks.sealed_at, hf_duration_ms(ttl_ms + ttl_ms / 100));
     }
     if (is_new)
         hf_etcd_last_seen_save(etcd);

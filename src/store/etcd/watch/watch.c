@@ -44,10 +44,10 @@ enum {
     LOOK_BACK = 1000
 };
 
-#define IDLE_MAX hf_span_ms(30000)
-#define LAG_MAX hf_span_ms(100)
-#define MAINTAIN_EVERY hf_span_ms(1000)
-#define FORGET_EVERY hf_span_ms(60000)
+#define IDLE_MAX hf_duration_ms(30000)
+#define LAG_MAX hf_duration_ms(100)
+#define MAINTAIN_EVERY hf_duration_ms(1000)
+#define FORGET_EVERY hf_duration_ms(60000)
 
 struct hf_feeds {
     struct hf_feed *first;
@@ -735,7 +735,7 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task)
 
 static void maintain_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 {
-    struct hf_span idle =
+    struct hf_duration idle =
         has_max_feeds(etcd->feeds) ? MAINTAIN_EVERY : IDLE_MAX;
     struct hf_feed *live = etcd->feeds->live;
     struct hf_task *task;
