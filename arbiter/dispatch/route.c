@@ -38,7 +38,7 @@ static struct shard *by_key(struct shard_list *shards, struct shard *from,
                             const struct hf_request *request)
 {
     bool is_prefix = route_is_merged(request) ||
-                     (!request->whole &&
+                     (!request->exact_key &&
                       (!request->key[0] ||
                        hf_request_row(request)->route == HF_ROUTE_PREFIX));
 

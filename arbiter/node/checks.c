@@ -242,7 +242,8 @@ static void check_trail(const struct shard *shard, struct hf_time now,
 {
     const struct trail_health *trail = trail_health(shard->trail);
     bool is_late = hf_time_reached(
-        hf_time_add(trail->whole_at, hf_duration_ms(TRAIL_LATE_S * 1000)), now);
+        hf_time_add(trail->watermark_at, hf_duration_ms(TRAIL_LATE_S * 1000)),
+        now);
 
     hf_health_add(
         health, "trail", shard->config.name,
@@ -250,7 +251,7 @@ static void check_trail(const struct shard *shard, struct hf_time now,
         "locks are safe; see the log and the disk of that arbiter",
         "the history %shas %" PRIu64 " MiB, and is %s behind",
         trail->trouble.code ? "cannot be written, " : "", trail->bytes >> 20,
-        print_duration(trail->whole_at, now).text);
+        print_duration(trail->watermark_at, now).text);
 }
 
 /* Could a job fail without an alert? */

@@ -210,7 +210,8 @@ static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
                 checks->members - checks->members_agree;
         values[TRAIL_OK][i] = !trail->trouble.code;
         values[TRAIL_LAG][i] =
-            (uint64_t)(hf_time_since(node->context.now, trail->whole_at).ns /
+            (uint64_t)(hf_time_since(node->context.now, trail->watermark_at)
+                           .ns /
                        1000000000);
         values[TRAIL_BYTES][i] = trail->bytes;
         values[TRAIL_GAPS][i] = trail->gaps;

@@ -56,7 +56,7 @@ static void print_detail(const struct hf_request *request, char *to,
 static void log_force(const struct replier *replier,
                       const struct hf_force *force)
 {
-    const struct hf_force_summary *words = &force->words;
+    const struct hf_force_summary *words = &force->approval;
 
     context_log(replier->context, ARBITER_NOTICE,
                 "force-release %s: key=%s token=%llu asked_by=%s%s%s reason=%s",

@@ -132,10 +132,10 @@ static enum hf_err write_batch(struct trail_writer *writer, bool *must_pause,
     for (size_t i = 0; i < follow->count; i++)
         made->health.gaps += follow->rows[i].kind == HF_ROW_MISSED;
     if (is_done) {
-        made->epoch = follow->whole.store.epoch;
-        made->revision = follow->whole.store.store_revision;
-        made->whole_ms = follow->whole.ms;
-        made->health.whole_at = follow->whole.at;
+        made->epoch = follow->watermark.store.epoch;
+        made->revision = follow->watermark.store.store_revision;
+        made->watermark_ms = follow->watermark.ms;
+        made->health.watermark_at = follow->watermark.at;
     }
     *must_pause = false;
     return HF_ERR_OK;

@@ -28,7 +28,7 @@ struct trail_progress {
     struct trail_health health;
     uint32_t epoch;
     uint64_t revision;
-    int64_t whole_ms;
+    int64_t watermark_ms;
     /*
      * The offset between the wall clock and the steady (monotonic) clock at the
      * time when the file's newest rows were written. After a step of the wall

@@ -208,7 +208,7 @@ static void serve_reader(struct trail *trail)
     trail->reading_offset_ms = trail->seen.offset_ms;
     *page = *queued;
     page->out.trail.is_current = is_current(trail, queued);
-    page->out.trail.whole_ms = trail->seen.whole_ms;
+    page->out.trail.watermark_ms = trail->seen.watermark_ms;
     memcpy(page->out.trail.clusters, trail->config->clusters,
            sizeof(page->out.trail.clusters));
     resume(trail->read_worker);
@@ -290,9 +290,9 @@ static enum hf_err set_up_writer(struct trail *trail, struct hf_error *error)
     writer->file = &trail->file;
     writer->keep_ms = options->trail_days.number * DAY_MS;
     writer->bytes_max = (uint64_t)options->trail_size.number * MIB;
-    writer->made.health.whole_at = sys->steady(sys);
+    writer->made.health.watermark_at = sys->steady(sys);
     writer->offset_ms =
-        (sys->wall(sys).ns - writer->made.health.whole_at.ns) / 1000000;
+        (sys->wall(sys).ns - writer->made.health.watermark_at.ns) / 1000000;
     trail->seen = writer->made;
     return HF_ERR_OK;
 }

@@ -17,7 +17,7 @@ struct trail_health {
     /* The last error of the disk or the file. Its code is OK if there is
      * none. */
     struct hf_error trouble;
-    struct hf_time whole_at; /* the trail has all changes up to this time */
+    struct hf_time watermark_at; /* the trail has all changes up to this time */
     uint64_t bytes;
     uint64_t gaps; /* how often changes were lost since the arbiter started */
 };

@@ -14,11 +14,11 @@ static enum hf_err find_key(const char *operand, struct hf_source *source,
 {
     size_t size = strlen(operand);
 
-    source->is_whole = size && operand[size - 1] != '/';
+    source->is_exact_key = size && operand[size - 1] != '/';
     if (operand[0] == '/')
         return hf_command_key(source->sys, source->transport, operand,
                               source->key, error);
-    if (source->is_whole)
+    if (source->is_exact_key)
         return hf_key_complete(operand, source->key, error);
     if (size >= sizeof(source->key))
         return hf_error_set(error, HF_ERR_USAGE, "the prefix is too long");

@@ -49,14 +49,15 @@ struct progress {
      */
     struct hf_audit_position quiet_after;
     uint64_t quiet_until;
-    struct hf_time whole_at; /* the sink has everything up to this time */
-    uint64_t rows;           /* written so far */
+    struct hf_time watermark_at; /* the sink has everything up to this time */
+    uint64_t rows;               /* written so far */
     uint64_t gaps;
     struct hf_time at;      /* when the next batch is due */
     enum hf_err last_error; /* the error that was last logged, or OK */
     /* Our clock differs from the arbiter's, and we have logged that. */
     bool is_skewed;
-    bool was_whole; /* whole_at is more than the time at which we began */
+    bool has_watermark; /* watermark_at is more than the time at which we began
+                         */
     char trouble[HF_ERROR_TEXT_MAX]; /* the error of the last batch, or "" */
     /* When to record the gap that follows the position `gap_after`, or 0. */
     struct hf_time gap_due;
@@ -106,7 +107,7 @@ static void set_clusters(struct tail *tail, const char *list)
     do {
         struct progress *progress = &tail->per_cluster[tail->count++];
 
-        progress->whole_at = now_of(tail);
+        progress->watermark_at = now_of(tail);
         (void)hf_map_next(&list, progress->cluster, sizeof(progress->cluster));
     } while (*list && tail->count < HF_CLUSTERS_MAX);
 }
@@ -187,13 +188,13 @@ static bool is_covered(const struct progress *progress,
  */
 static void record_caught_up(struct tail *tail, struct progress *progress,
                              const struct hf_epoch_info *store,
-                             int64_t whole_ms)
+                             int64_t watermark_ms)
 {
     struct hf_follow *batch = &tail->follow;
     struct hf_audit_row row = {.at = progress->last,
                                .kind = HF_ROW_CHECKPOINT,
-                               .time_ms = whole_ms,
-                               .seen_ms = whole_ms};
+                               .time_ms = watermark_ms,
+                               .seen_ms = watermark_ms};
 
     if (store->epoch != progress->last.epoch)
         return;
@@ -202,7 +203,7 @@ static void record_caught_up(struct tail *tail, struct progress *progress,
     row.at.revision = store->store_revision;
     row.at.index = HF_AUDIT_INDEX_BEHIND - 1;
     memcpy(row.cluster, progress->cluster, sizeof(row.cluster));
-    if ((tail->audit->tail.is_once || is_shared(tail)) && whole_ms &&
+    if ((tail->audit->tail.is_once || is_shared(tail)) && watermark_ms &&
         batch->count < HF_SINK_APPEND_MAX &&
         hf_audit_position_compare(&row.at, &progress->last) > 0)
         batch->rows[batch->count++] = row;
@@ -314,7 +315,7 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
                                "the arbiter's trail is behind; see its log");
     }
     if (!err && *is_done)
-        record_caught_up(tail, progress, store, page.out.trail.whole_ms);
+        record_caught_up(tail, progress, store, page.out.trail.watermark_ms);
     if (!err)
         allow_for_skew(batch, progress, llabs(clock_offset_ms));
     hf_request_clear(&page);
@@ -425,8 +426,8 @@ static enum hf_err copy_batch(struct tail *tail, struct progress *progress,
     if (!err) {
         count_rows(progress, follow);
         if (*is_done)
-            progress->whole_at = began;
-        progress->was_whole |= *is_done;
+            progress->watermark_at = began;
+        progress->has_watermark |= *is_done;
         return HF_ERR_OK;
     }
     progress->last.lineage[0] = '\0';
@@ -462,7 +463,8 @@ static void print_metrics(const struct tail *tail, struct hf_buf *to)
         for (size_t i = 0; i < tail->count; i++) {
             const struct progress *progress = &tail->per_cluster[i];
             const int64_t values[] = {
-                hf_time_since(now_of(tail), progress->whole_at).ns / 1000000000,
+                hf_time_since(now_of(tail), progress->watermark_at).ns /
+                    1000000000,
                 tail->follow.sys->wall(tail->follow.sys).ns / 1000000000,
                 (int64_t)progress->rows, (int64_t)progress->gaps};
 
@@ -566,9 +568,9 @@ static void describe_progress(const struct tail *tail, struct hf_copier_in *to)
     for (size_t i = 0; i < tail->count; i++) {
         const struct progress *progress = &tail->per_cluster[i];
         int64_t ms = hf_duration_to_ms_up(
-            hf_time_since(now_of(tail), progress->whole_at));
+            hf_time_since(now_of(tail), progress->watermark_at));
 
-        to->was_complete &= progress->was_whole;
+        to->was_complete &= progress->has_watermark;
         if (ms > to->behind_ms)
             to->behind_ms = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
         if (progress->trouble[0])

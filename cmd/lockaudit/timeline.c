@@ -11,9 +11,9 @@
 
 #include "base/escape.h"
 #include "cli/phrase.h"
+#include "cmd/lockaudit/describe.h"
 #include "cmd/lockaudit/timeline_svg.h"
 #include "cmd/lockaudit/timeline_text.h"
-#include "cmd/lockaudit/words.h"
 
 int timeline_offset(const struct timeline *timeline, int64_t ms, int width)
 {

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "cli/phrase.h"
+#include "cmd/lockaudit/describe.h"
 #include "cmd/lockaudit/timeline.h"
-#include "cmd/lockaudit/words.h"
 
 enum {
     WIDTH = 960,

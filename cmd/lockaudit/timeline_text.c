@@ -9,8 +9,8 @@
 
 #include "cli/phrase.h"
 #include "cli/terminal.h"
+#include "cmd/lockaudit/describe.h"
 #include "cmd/lockaudit/timeline.h"
-#include "cmd/lockaudit/words.h"
 
 enum { LEFT = LABEL_BYTES + 3, COLUMNS_MIN = 50, COLUMNS_MAX = 400, TICK = 12 };
 

@@ -8,9 +8,9 @@
 
 #include "audit/who.h"
 #include "base/escape.h"
+#include "cmd/lockaudit/describe.h"
 #include "cmd/lockaudit/question.h"
 #include "cmd/lockaudit/timeline.h"
-#include "cmd/lockaudit/words.h"
 
 /*
  * Return a reason why the answer "free" would be unreliable even without a

@@ -95,11 +95,11 @@ enum hf_err operand_prefix(struct lockctl *ctl, const char *operand,
 }
 
 enum hf_err operand_keys(struct lockctl *ctl, const char *operand,
-                         char key[HF_KEY_SIZE], bool *is_whole,
+                         char key[HF_KEY_SIZE], bool *is_exact_key,
                          struct hf_error *error)
 {
-    *is_whole = *operand && operand[strlen(operand) - 1] != '/';
-    if (*is_whole)
+    *is_exact_key = *operand && operand[strlen(operand) - 1] != '/';
+    if (*is_exact_key)
         return operand_key(ctl, operand, key, error);
     return operand_prefix(ctl, operand, key, error);
 }

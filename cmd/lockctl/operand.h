@@ -29,11 +29,11 @@ enum hf_err operand_prefix(struct lockctl *ctl, const char *operand,
                            char prefix[HF_KEY_SIZE], struct hf_error *error);
 /*
  * Converts an operand of the form KEY|PREFIX. It is a prefix if it is empty or
- * ends with a slash; otherwise it is a key, and *is_whole is set. Errors:
+ * ends with a slash; otherwise it is a key, and *is_exact_key is set. Errors:
  * USAGE.
  */
 enum hf_err operand_keys(struct lockctl *ctl, const char *operand,
-                         char key[HF_KEY_SIZE], bool *is_whole,
+                         char key[HF_KEY_SIZE], bool *is_exact_key,
                          struct hf_error *error);
 
 #endif

@@ -105,7 +105,7 @@ const char *frame_store(const struct lockfence_options *options)
 enum hf_err frame_writer(const struct lockfence_options *options,
                          struct hf_fence_holder *holder, struct hf_error *error)
 {
-    const struct hf_fence_words words = {
+    const struct hf_fence_arguments words = {
         .token = options->token,
         .session = options->session,
         .key = options->key,
@@ -135,7 +135,7 @@ enum hf_err frame_reader(const struct lockfence_options *options,
 
 enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE])
 {
-    const struct hf_fence_words words = {
+    const struct hf_fence_arguments words = {
         .token = "1", /* any valid token; only the key is used */
         .key = run->options->key,
         .env_key = getenv("LOCK_KEY"),

@@ -75,14 +75,14 @@ static const struct hf_field info_fields[] = {
  * The fields that summarize a force-release (the ending of a lock by
  * operators), a struct hf_force_summary at `at`.
  */
-#define WORDS(type, at)                                                        \
+#define APPROVAL(type, at)                                                     \
     HF_FIELD_AS("id", type, at id, TEXT, OPTIONAL),                            \
         HF_FIELD_AS("asked_by", type, at asked_by, TEXT, OPTIONAL),            \
         HF_FIELD_AS("approved_by", type, at approved_by, TEXT, OPTIONAL),      \
         HF_FIELD_AS("reason", type, at reason, TEXT, OPTIONAL)
 
 static const struct hf_field force_fields[] = {
-    WORDS(struct hf_force, words.),
+    APPROVAL(struct hf_force, approval.),
     HF_FIELD(struct hf_force, fenced, BOOL, ALWAYS),
     HF_FIELD(struct hf_force, asked_as, TEXT, ALWAYS),
     HF_FIELD(struct hf_force, approved_as, TEXT, OPTIONAL),
@@ -99,7 +99,7 @@ static const struct hf_field event_fields[] = {
     HF_FIELD_AS("revision", struct hf_event, revision, U64, ALWAYS),
     HF_FIELD_AS("at_ms", struct hf_event, wall_ms, I64, OPTIONAL),
     INFO(struct hf_event, info.),
-    WORDS(struct hf_event, force.),
+    APPROVAL(struct hf_event, force.),
     RESULT(struct hf_event, result.),
     HF_FIELD_IGNORE_OTHERS,
 };
@@ -398,7 +398,7 @@ static const struct hf_field JOB_LIST_in[] = {
     CLUSTER,
     PARTIAL,
     MEMBER("prefix", key, TEXT, OPTIONAL),
-    MEMBER("whole", whole, BOOL, OPTIONAL),
+    MEMBER("whole", exact_key, BOOL, OPTIONAL),
     MEMBER("search", in.jobs.search, TEXT, OPTIONAL),
     MEMBER("host", in.jobs.host, TEXT, OPTIONAL),
     MEMBER("states", in.jobs.states, TEXT, OPTIONAL),
@@ -535,7 +535,7 @@ static const struct hf_field LIST_out[] = {
 static const struct hf_field WATCH_in[] = {
     CLUSTER,
     MEMBER("prefix", key, TEXT, OPTIONAL),
-    MEMBER("whole", whole, BOOL, OPTIONAL),
+    MEMBER("whole", exact_key, BOOL, OPTIONAL),
     MEMBER("after", in.watch.after, U64, ALWAYS),
     MEMBER("until", in.watch.until, U64, OPTIONAL),
     MEMBER("skip", in.watch.skip, U32, OPTIONAL),
@@ -561,7 +561,7 @@ static const struct hf_field WATCH_out[] = {
 static const struct hf_field TRAIL_in[] = {
     CLUSTER,
     MEMBER("prefix", key, TEXT, OPTIONAL),
-    MEMBER("whole", whole, BOOL, OPTIONAL),
+    MEMBER("whole", exact_key, BOOL, OPTIONAL),
     POSITION("after", in.trail.after),
     MEMBER("after_run", in.trail.after_run.id, U64, OPTIONAL),
     MEMBER("after_hash", in.trail.after_run.hash, U32, OPTIONAL),
@@ -575,10 +575,10 @@ static const struct hf_field TRAIL_in[] = {
     HF_FIELD_END,
 };
 static const struct hf_field job_fields[] = {
-    HF_FIELD(struct hf_job_sum, key, TEXT, ALWAYS),
-    HF_FIELD(struct hf_job_sum, runs, U64, ALWAYS),
-    HF_FIELD(struct hf_job_sum, failures, U64, ALWAYS),
-    HF_FIELD(struct hf_job_sum, gave_up, U64, ALWAYS),
+    HF_FIELD(struct hf_job_totals, key, TEXT, ALWAYS),
+    HF_FIELD(struct hf_job_totals, runs, U64, ALWAYS),
+    HF_FIELD(struct hf_job_totals, failures, U64, ALWAYS),
+    HF_FIELD(struct hf_job_totals, gave_up, U64, ALWAYS),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field TRAIL_out[] = {
@@ -595,7 +595,7 @@ static const struct hf_field TRAIL_out[] = {
     MEMBER("current", out.trail.is_current, BOOL, OPTIONAL),
     MEMBER("hides", out.trail.hides, BOOL, OPTIONAL),
     MEMBER("now_ms", out.trail.now_ms, I64, OPTIONAL),
-    MEMBER("whole_ms", out.trail.whole_ms, I64, OPTIONAL),
+    MEMBER("whole_ms", out.trail.watermark_ms, I64, OPTIONAL),
     MEMBER("missing_ms", out.trail.missing_ms, I64, OPTIONAL),
     MEMBER("gap_ms", out.trail.gap_ms, I64, OPTIONAL),
     MEMBER("gap_token", out.trail.gap_token, DECIMAL, OPTIONAL),
@@ -610,7 +610,7 @@ static const struct hf_field EPOCH_SHOW_in[] = {
     CLUSTER,
     MEMBER("skip_leases", in.epoch_show.skip_leases, BOOL, OPTIONAL),
     MEMBER("prefix", key, TEXT, OPTIONAL),
-    MEMBER("whole", whole, BOOL, OPTIONAL),
+    MEMBER("whole", exact_key, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field EPOCH_SHOW_out[] = {

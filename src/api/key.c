@@ -206,7 +206,7 @@ static bool word_is(const char *word, size_t size, const char *name)
 }
 
 static enum hf_err fill_word(struct filling *f, const char *word, size_t size,
-                             const struct hf_key_words *words,
+                             const struct hf_key_placeholders *words,
                              struct hf_error *error)
 {
     bool is_path = word_is(word, size, "command path");
@@ -242,7 +242,7 @@ static enum hf_err fill_word(struct filling *f, const char *word, size_t size,
 }
 
 enum hf_err hf_key_expand(const char *template,
-                          const struct hf_key_words *words,
+                          const struct hf_key_placeholders *words,
                           char key[HF_KEY_SIZE], struct hf_error *error)
 {
     char filled[HF_KEY_SIZE];
@@ -377,19 +377,19 @@ unsigned hf_key_slot_of(const char *key, const char *of)
                : 0;
 }
 
-bool hf_key_matches(const char *key, const char *name, bool is_whole)
+bool hf_key_matches(const char *key, const char *name, bool is_exact_key)
 {
     if (strncmp(key, name, strlen(name)) != 0)
         return false;
     key += strlen(name);
     if (strncmp(key, LINE_SEGMENT, strlen(LINE_SEGMENT)) == 0)
         key += 1 + strcspn(key + 1, "/");
-    return !is_whole || !*key || hf_key_slot_of(key, "");
+    return !is_exact_key || !*key || hf_key_slot_of(key, "");
 }
 
 enum hf_err hf_key_check_template(const char *template, struct hf_error *error)
 {
-    static const struct hf_key_words any = {
+    static const struct hf_key_placeholders any = {
         .command_path = "/c", .user = "0", .host = "h", .machine = "m"};
     char key[HF_KEY_SIZE];
 

@@ -47,7 +47,7 @@ bool hf_key_is_below(const char *key, const char *prefix);
  * The values for the {placeholders} in a key template. A value that is not
  * known is NULL.
  */
-struct hf_key_words {
+struct hf_key_placeholders {
     /* {command path}: the path of the command, or its bare name */
     const char *command_path;
     /* A hash of the rest of the command line, or NULL. If it is set, {command
@@ -74,7 +74,7 @@ bool hf_key_template_is_per_host(const char *template);
  * result is not a valid key).
  */
 enum hf_err hf_key_expand(const char *template,
-                          const struct hf_key_words *words,
+                          const struct hf_key_placeholders *words,
                           char key[HF_KEY_SIZE], struct hf_error *error);
 
 /*
@@ -95,8 +95,9 @@ bool hf_key_is_of_other(const char *key, const char *identity);
 
 /*
  * Return the length of the key without a final "line-HASH" segment (see
- * `line_hash` in struct hf_key_words), or the whole length if there is no such
- * segment. The shortened key identifies the command, whatever its arguments.
+ * `line_hash` in struct hf_key_placeholders), or the whole length if there is
+ * no such segment. The shortened key identifies the command, whatever its
+ * arguments.
  */
 size_t hf_key_command_size(const char *key);
 
@@ -124,11 +125,11 @@ unsigned hf_key_slot(const char *key);
 unsigned hf_key_slot_of(const char *key, const char *of);
 
 /*
- * Without `is_whole`, return whether `key` begins with `name`. With `is_whole`,
- * return true only if `key` is NAME, NAME/line-HASH, NAME/slot-N or
- * NAME/line-HASH/slot-N, where NAME stands for `name`.
+ * Without `is_exact_key`, return whether `key` begins with `name`. With
+ * `is_exact_key`, return true only if `key` is NAME, NAME/line-HASH,
+ * NAME/slot-N or NAME/line-HASH/slot-N, where NAME stands for `name`.
  */
-bool hf_key_matches(const char *key, const char *name, bool is_whole);
+bool hf_key_matches(const char *key, const char *name, bool is_exact_key);
 
 enum { HF_KEY_HASH_SIZE = 17 };
 

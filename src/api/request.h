@@ -383,7 +383,7 @@ struct hf_force_summary {
  * the approval.
  */
 struct hf_force {
-    struct hf_force_summary words;
+    struct hf_force_summary approval;
     struct hf_hold_info hold; /* the hold to end, without age and lease data */
     /* The guarded resource refuses outdated tokens, so the approval deletes the
      * hold at once. If this is false, the approval only revokes the holder's
@@ -578,7 +578,7 @@ struct hf_close_in {
     bool unless_adopted;
 };
 
-struct hf_job_in {
+struct hf_process_report {
     enum hf_lease_phase phase;
     struct hf_lease_left left; /* used only with the phase LEFT */
     const char *cgroup;
@@ -788,8 +788,8 @@ struct hf_trail_cursor {
  * The input of TRAIL, which queries the trail; see docs/internals/trail.md. The
  * answer has either single changes, or runs.
  *
- * The request's `key` is a prefix. If the request's `whole` is set, `key` is
- * one whole key instead. Only that key and the keys derived from it, such as
+ * The request's `key` is a prefix. If the request's `exact_key` is set, `key`
+ * is one whole key instead. Only that key and the keys derived from it, such as
  * KEY/slot-1, then match (hf_key_matches).
  */
 struct hf_trail_in {
@@ -813,7 +813,7 @@ struct hf_trail_in {
     uint32_t last;
     bool skip_runs; /* with `last`: return only the summaries */
 };
-struct hf_job_sum {
+struct hf_job_totals {
     char key[HF_KEY_SIZE];
     /* The three counts leave out the runs that ended before the `from_ms` of
      * the request. */
@@ -826,7 +826,7 @@ struct hf_trail_out {
     size_t row_count;
     struct hf_run *runs; /* see api/run.h */
     size_t run_count;
-    struct hf_job_sum *jobs; /* ordered by key */
+    struct hf_job_totals *jobs; /* ordered by key */
     size_t job_count;
     bool more;
     /* pass this as `after` for the next page */
@@ -839,7 +839,7 @@ struct hf_trail_out {
     int64_t now_ms;
     /* The trail has recorded the store's changes up to this time; 0 if that is
      * not known. */
-    int64_t whole_ms;
+    int64_t watermark_ms;
     /* How much of the requested period lies in gaps. */
     int64_t missing_ms;
     /* When the trail's last gap ended; 0 if it has no gap. */
@@ -977,7 +977,7 @@ enum hf_job_state {
 };
 enum { HF_JOB_STATES = HF_JOB_RETIRED + 1 };
 extern const char *const hf_job_state_names[]; /* "failed", ..., NULL */
-/* The states that need a person, in the form of hf_jobs_in.states. */
+/* The states that need a person, in the form of hf_job_query.states. */
 #define HF_JOB_PROBLEMS "failed,lost,overdue,removed,conflict"
 #define HF_JOB_ALL_STATES HF_JOB_PROBLEMS ",running,paused,new,ok,retired"
 
@@ -1026,10 +1026,10 @@ struct hf_job_info {
 };
 
 /*
- * The input of JOB_LIST, whose `key` is a prefix or, with `whole`, the name of
- * a job (hf_key_matches). A filter that is "" matches all jobs.
+ * The input of JOB_LIST, whose `key` is a prefix or, with `exact_key`, the name
+ * of a job (hf_key_matches). A filter that is "" matches all jobs.
  */
-struct hf_jobs_in {
+struct hf_job_query {
     /* Any part of the key, the host or the program, in any case. */
     char search[HF_KEY_SIZE];
     /* The host name or the identity of the last or the current run. */
@@ -1289,7 +1289,7 @@ struct hf_request {
     char key[HF_KEY_SIZE];
     /* For JOB_LIST and requests with HF_ROUTE_PREFIX: `key` is one whole key,
      * not a prefix. */
-    bool whole;
+    bool exact_key;
     /* For a list from several clusters: with `is_partial`, the arbiter leaves
      * out those that it cannot reach, and names them in `missing`. */
     bool is_partial;
@@ -1325,14 +1325,14 @@ struct hf_request {
         struct hf_acquire_in acquire;
         struct hf_open_in open;
         struct hf_close_in close;
-        struct hf_job_in job;
+        struct hf_process_report process;
         struct hf_hold_in hold;
         struct hf_renew_in renew;
         struct hf_list_in list;
         struct hf_watch_in watch;
         struct hf_trail_in trail;
         struct hf_forget_in forget;
-        struct hf_jobs_in jobs;
+        struct hf_job_query jobs;
         struct hf_cron_list cron;
         struct hf_cron_hosts_in cron_hosts;
         struct hf_job_copies copies; /* JOB_IMPORT; in the caller's memory */

@@ -55,7 +55,7 @@ static int64_t missing_ms_of(const struct answer *answer)
     if (out->is_current)
         return out->missing_ms;
     return hf_add_saturated(out->missing_ms,
-                            MAX(out->now_ms - out->whole_ms, 1));
+                            MAX(out->now_ms - out->watermark_ms, 1));
 }
 
 static bool has_right_clock(const struct answer *answer)

@@ -561,9 +561,9 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
     *is_done = !cursor->gap && cursor->last.epoch &&
                cursor->after >= before.store.store_revision;
     if (*is_done) {
-        follow->whole =
+        follow->watermark =
             cursor->after >= store->store_revision ? follow->latest : before;
-        follow->whole.store.store_revision = cursor->after;
+        follow->watermark.store.store_revision = cursor->after;
     }
     return HF_ERR_OK;
 }

@@ -73,7 +73,7 @@ struct hf_follow {
     size_t count;         /* how many rows the last step has written */
     bool has_sink_failed; /* if set, call hf_follow_close_sink */
     /* The sink has all changes up to this state of the store. */
-    struct hf_follow_store_state whole;
+    struct hf_follow_store_state watermark;
     struct hf_follow_store_state latest; /* the state that was read last */
     /* `sealed_ms` is when the store was last found to be unused or sealed, or
      * 0. `sealed_epoch` is the store's epoch at that time, so every higher
@@ -91,8 +91,9 @@ struct hf_follow {
 /*
  * Copy one batch of changes to the sink. Blocks. If the sink then has all
  * changes that the store had at the start of the batch, sets *is_done and
- * updates `whole`. If *is_done is false, call again at once. Errors: those of
- * the store and of the sink. The function may be called again after an error.
+ * updates `watermark`. If *is_done is false, call again at once. Errors: those
+ * of the store and of the sink. The function may be called again after an
+ * error.
  */
 enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
                            struct hf_error *error);

@@ -284,7 +284,7 @@ struct page {
     struct hf_history *history;
     const char *prefix;
     char end[HF_KEY_SIZE + 1]; /* all requested keys sort before this */
-    bool is_whole;
+    bool is_exact_key;
     const struct hf_trail_in *in;
     struct hf_trail_out *out;
     size_t row_room;
@@ -472,7 +472,7 @@ static void answer_runs(struct page *page)
     int64_t after = (int64_t)page->in->after_run.id;
     sqlite3_stmt *select;
 
-    if (page->is_whole)
+    if (page->is_exact_key)
         widen_to_neighbours(page, &from_ms, &until_ms);
     select = hf_history_query(page->history,
                               after ? later_page_of_runs : first_page_of_runs,
@@ -531,7 +531,7 @@ static void add_last_runs(struct page *page, sqlite3_stmt *select)
  * total minus those few. The total is counted in an index, so the rows of the
  * other runs are not read.
  */
-static void count_runs(struct page *page, struct hf_job_sum *job)
+static void count_runs(struct page *page, struct hf_job_totals *job)
 {
     sqlite3_stmt *unusual = hf_history_query(
         page->history,
@@ -556,7 +556,7 @@ static void add_job(struct page *page, const char key[HF_KEY_SIZE])
 {
     struct hf_trail_out *out = page->out;
     int64_t last = page->in->last;
-    struct hf_job_sum *job;
+    struct hf_job_totals *job;
 
     if (!HF_ARRAY_RESERVE(out->jobs, out->job_count, page->job_room)) {
         page->history->code = SQLITE_NOMEM;
@@ -667,7 +667,7 @@ enum hf_err hf_history_answer(struct hf_history *history,
     const struct hf_trail_in *in = &request->in.trail;
     struct page page = {.history = history,
                         .prefix = request->key,
-                        .is_whole = request->whole,
+                        .is_exact_key = request->exact_key,
                         .in = in,
                         .out = &request->out.trail};
     char key[HF_KEY_SIZE] = "";
@@ -680,7 +680,7 @@ enum hf_err hf_history_answer(struct hf_history *history,
      * continuation, and all characters of keys sort before "~".
      */
     snprintf(page.end, sizeof(page.end), "%s%c", request->key,
-             request->whole ? '0' : '~');
+             request->exact_key ? '0' : '~');
     hf_history_execute(history, "BEGIN");
     if (in->after_run.id && hash_of_run(&page, (int64_t)in->after_run.id,
                                         key) != in->after_run.hash) {

@@ -66,7 +66,8 @@ static enum hf_err emit_row(struct hf_source *source,
                             const struct hf_audit_row *row,
                             struct hf_error *error)
 {
-    if (!row->key[0] || hf_key_matches(row->key, source->key, source->is_whole))
+    if (!row->key[0] ||
+        hf_key_matches(row->key, source->key, source->is_exact_key))
         return deliver_row(source, row, error);
     if (!source->window || !hf_audit_row_reached_ms(row))
         return HF_ERR_OK;
@@ -190,7 +191,7 @@ static void fill_trail_request(const struct reading *reading,
 {
     const struct hf_source *source = reading->source;
 
-    page->whole = source->is_whole;
+    page->exact_key = source->is_exact_key;
     memcpy(page->key, source->key, sizeof(page->key));
     page->in.trail.last = source->last;
     page->in.trail.skip_runs = source->skip_runs;
@@ -220,7 +221,8 @@ static enum hf_err emit_page(struct reading *reading,
         if (emit_row(source, &out->rows[i], error))
             return error->code;
     for (size_t i = 0; source->spans && i < out->run_count; i++)
-        if (hf_key_matches(out->runs[i].key, source->key, source->is_whole) &&
+        if (hf_key_matches(out->runs[i].key, source->key,
+                           source->is_exact_key) &&
             hf_spans_add_run(source->spans, &out->runs[i], error))
             return error->code;
     return HF_ERR_OK;
@@ -246,10 +248,10 @@ static enum hf_err emit_pages(struct reading *reading,
         if (!err)
             err = emit_page(reading, &page->out.trail, error);
     }
-    if (!err && first.whole_ms && reading->source->window &&
+    if (!err && first.watermark_ms && reading->source->window &&
         page->out.trail.next.epoch)
         err = emit_event(reading->source, HF_ROW_CHECKPOINT,
-                         &page->out.trail.next, first.whole_ms, error);
+                         &page->out.trail.next, first.watermark_ms, error);
     hf_request_clear(page);
     return err;
 }
@@ -294,7 +296,7 @@ static void add_missing_ends(struct hf_spans *spans,
     if (out->missing_ms)
         hf_spans_add_cluster_gap(spans, 0, out->began_ms);
     if (!is_current)
-        hf_spans_add_cluster_gap(spans, out->whole_ms, INT64_MAX);
+        hf_spans_add_cluster_gap(spans, out->watermark_ms, INT64_MAX);
 }
 
 /*
@@ -338,8 +340,8 @@ static enum hf_err read_other_trails(struct reading *reading,
 
 static int by_key(const void *a, const void *b)
 {
-    return strcmp(((const struct hf_job_sum *)a)->key,
-                  ((const struct hf_job_sum *)b)->key);
+    return strcmp(((const struct hf_job_totals *)a)->key,
+                  ((const struct hf_job_totals *)b)->key);
 }
 
 /*
@@ -353,7 +355,7 @@ static void merge_summaries(struct hf_source *source)
     if (source->job_count)
         qsort(source->jobs, source->job_count, sizeof(*source->jobs), by_key);
     for (size_t i = 0; i < source->job_count; i++) {
-        const struct hf_job_sum *job = &source->jobs[i];
+        const struct hf_job_totals *job = &source->jobs[i];
 
         if (count && by_key(&source->jobs[count - 1], job) == 0) {
             source->jobs[count - 1].runs += job->runs;
@@ -405,7 +407,7 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
      */
     source->is_current =
         out->is_current && !source->away.code && !store->sealed;
-    source->whole_ms = out->whole_ms;
+    source->watermark_ms = out->watermark_ms;
     source->may_lack_runs = may_lack_runs(&page);
     reading->gap_token = out->gap_token;
     source->began_ms = out->began_ms;
@@ -606,14 +608,14 @@ static enum hf_err read_epoch_and_holds(struct reading *reading,
     struct hf_request *list = &reading->list;
 
     reading->epoch.in.epoch_show.skip_leases = true;
-    reading->epoch.whole = source->is_whole;
+    reading->epoch.exact_key = source->is_exact_key;
     memcpy(reading->epoch.key, source->key, HF_KEY_SIZE);
     /*
      * Use the cluster that the caller has named only if the query is for a
      * prefix. For a single key, let the arbiter choose the cluster that stores
      * the key, because any other cluster would report that nobody held the key.
      */
-    if (source->cluster && !source->is_whole)
+    if (source->cluster && !source->is_exact_key)
         snprintf(reading->epoch.cluster, sizeof(reading->epoch.cluster), "%s",
                  source->cluster);
     if (read_epoch(reading, error))

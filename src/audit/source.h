@@ -34,7 +34,7 @@ struct hf_source {
     struct hf_sink *sink;  /* read instead of the store, or NULL */
     const char *cluster;   /* the cluster to read for a prefix, or NULL */
     char key[HF_KEY_SIZE]; /* a key or a prefix of keys */
-    bool is_whole;         /* `key` is a complete key */
+    bool is_exact_key;     /* `key` is a complete key */
     int64_t now_ms;
     /*
      * The time of interest, or NULL. If it is set, the reader also produces the
@@ -79,7 +79,8 @@ struct hf_source {
      * so that recent runs may look older than that. */
     bool may_lack_runs;
     int64_t began_ms; /* the first row's time; also set by the embedded store */
-    int64_t whole_ms; /* the trail is complete up to this time; 0 if unknown */
+    int64_t
+        watermark_ms; /* the trail is complete up to this time; 0 if unknown */
     /* How far our clock and the arbiter's differ; 0 if by a second or less. */
     int64_t skew_ms;
     /*
@@ -87,7 +88,7 @@ struct hf_source {
      * only with `needs_certainty`.
      */
     int64_t stepped_ms;
-    struct hf_job_sum *jobs; /* if `last` is set; the caller frees them */
+    struct hf_job_totals *jobs; /* if `last` is set; the caller frees them */
     size_t job_count;
     size_t job_room;
 };

@@ -100,7 +100,7 @@ static unsigned long long number(const char *text, int field)
     return text ? strtoull(text, NULL, 10) : 0;
 }
 
-bool hf_proc_about(pid_t pid, struct hf_proc_about *about)
+bool hf_proc_status(pid_t pid, struct hf_proc_status *about)
 {
     char path[64];
     char text[1024];
@@ -134,7 +134,7 @@ bool hf_proc_about(pid_t pid, struct hf_proc_about *about)
     return true;
 }
 
-bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms)
+bool hf_proc_is_younger(const struct hf_proc_status *about, int64_t age_ms)
 {
     long ticks = sysconf(_SC_CLK_TCK);
     struct timespec now;

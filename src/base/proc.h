@@ -26,7 +26,7 @@ ssize_t hf_proc_read_at(int dir, const char *path, char *to, size_t room);
 /* Return whether /proc is mounted and shows our own pid namespace. */
 bool hf_proc_is_ours(void);
 
-struct hf_proc_about {
+struct hf_proc_status {
     /* The state of the first thread, as in ps(1): R S D T t Z X I. */
     char state;
     bool is_over; /* all threads have exited */
@@ -45,7 +45,7 @@ struct hf_proc_about {
  * and `is_thread_ending` then describe that thread instead of the first one.
  * Returns false if there is no such process, or if /proc hides it.
  */
-bool hf_proc_about(pid_t pid, struct hf_proc_about *about);
+bool hf_proc_status(pid_t pid, struct hf_proc_status *about);
 
 /*
  * Detect a reused pid. `age_ms` is the age of a record that names the pid.
@@ -57,7 +57,7 @@ bool hf_proc_about(pid_t pid, struct hf_proc_about *about);
  * whereas `age_ms` may leave that time out. So after a suspension this function
  * may miss a reused pid, but it never reports a reuse by mistake.
  */
-bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms);
+bool hf_proc_is_younger(const struct hf_proc_status *about, int64_t age_ms);
 
 /*
  * Rename this process to "NAME of pid PID", where `name` has at most 15 bytes.

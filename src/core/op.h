@@ -203,7 +203,7 @@ struct hf_next_holder {
 };
 
 /* The state of FORCE, APPROVE and FORCE_LIST; see op_force.c. */
-struct hf_forcing {
+struct hf_force_state {
     struct hf_force record;
     struct hf_value value;
     hf_lease_id lease; /* the lease of a new force request */
@@ -224,7 +224,7 @@ struct hf_forcing {
 };
 
 /* The state of LIST and SHOW; see op_list.c. */
-struct hf_listing {
+struct hf_list_state {
     /* The leases of the listed records are read one at a time. This is the
      * index of the current record in the answer. */
     size_t next;
@@ -257,8 +257,8 @@ struct hf_op {
     union {
         struct hf_acquire acquire;
         struct hf_release release;
-        struct hf_listing listing;
-        struct hf_forcing force;
+        struct hf_list_state listing;
+        struct hf_force_state force;
         /* The TTL that SESSION_OPEN asked for. The store may grant a longer
          * one. */
         int64_t open_ttl_ms;

@@ -127,14 +127,14 @@ static const char *nonempty_or_null(const char *word)
 }
 
 /* Return the name of the option or variable that the token came from. */
-static const char *token_origin(const struct hf_fence_words *words)
+static const char *token_origin(const struct hf_fence_arguments *words)
 {
     if (!words->token)
         return "LOCK_TOKEN";
     return words->token_name ? words->token_name : "--token";
 }
 
-static enum hf_err make_token(const struct hf_fence_words *words,
+static enum hf_err make_token(const struct hf_fence_arguments *words,
                               struct hf_fence_holder *holder,
                               struct hf_error *error)
 {
@@ -165,13 +165,13 @@ static enum hf_err make_token(const struct hf_fence_words *words,
  * with the same value as LOCK_TOKEN. LOCK_SESSION and LOCK_SHARED apply only to
  * such a token.
  */
-static bool is_env_token(const struct hf_fence_words *words)
+static bool is_env_token(const struct hf_fence_arguments *words)
 {
     return !words->token || (nonempty_or_null(words->env_token) &&
                              strcmp(words->token, words->env_token) == 0);
 }
 
-static enum hf_err make_session(const struct hf_fence_words *words,
+static enum hf_err make_session(const struct hf_fence_arguments *words,
                                 struct hf_fence_holder *holder,
                                 struct hf_error *error)
 {
@@ -192,7 +192,7 @@ static enum hf_err make_session(const struct hf_fence_words *words,
     return HF_ERR_OK;
 }
 
-static enum hf_err make_key(const struct hf_fence_words *words,
+static enum hf_err make_key(const struct hf_fence_arguments *words,
                             struct hf_fence_holder *holder,
                             struct hf_error *error)
 {
@@ -210,7 +210,7 @@ static enum hf_err make_key(const struct hf_fence_words *words,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_fence_holder_make(const struct hf_fence_words *words,
+enum hf_err hf_fence_holder_make(const struct hf_fence_arguments *words,
                                  struct hf_fence_holder *holder,
                                  struct hf_error *error)
 {

@@ -103,7 +103,7 @@ enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
 /* ---- options and environment -------------------------------------------- */
 
 /* Values from the command line and the environment; NULL if not given. */
-struct hf_fence_words {
+struct hf_fence_arguments {
     const char *token;       /* the value of the option `token_name` */
     const char *token_name;  /* that option, for messages; NULL means --token */
     const char *session;     /* --session */
@@ -121,7 +121,7 @@ struct hf_fence_words {
  * `rekey` are not changed. Errors: NO_TOKEN (no token was given), USAGE (a
  * value is malformed).
  */
-enum hf_err hf_fence_holder_make(const struct hf_fence_words *words,
+enum hf_err hf_fence_holder_make(const struct hf_fence_arguments *words,
                                  struct hf_fence_holder *holder,
                                  struct hf_error *error);
 

@@ -183,11 +183,11 @@ static bool thread_has_saved_output(const struct daemons *daemons, pid_t thread)
 static bool runs_without_output(const struct daemons *daemons, pid_t pid)
 {
     struct pids threads = {.list = NULL};
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     bool is_running = false;
     bool has_output;
 
-    if (!hf_proc_about(pid, &about))
+    if (!hf_proc_status(pid, &about))
         return proc_is_hidden(pid) && !proc_is_zombie(pid);
     proc_threads(pid, &threads);
     /* If the list is incomplete, assume that a missing thread has the output.
@@ -202,8 +202,8 @@ static bool runs_without_output(const struct daemons *daemons, pid_t pid)
         has_output =
             (!is_running && thread_has_saved_output(daemons, thread)) ||
             thread_has_output(daemons, pid, thread);
-        is_running = is_running ||
-                     (hf_proc_about(thread, &about) && !about.is_thread_ending);
+        is_running = is_running || (hf_proc_status(thread, &about) &&
+                                    !about.is_thread_ending);
     }
     pids_clear(&threads);
     return is_running && !has_output;

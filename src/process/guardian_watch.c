@@ -387,10 +387,10 @@ static void kill_all(struct guard *guard)
 
 static bool lockrun_is_stopped(const struct guard *guard)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
     return !tree_can_walk(guard->tree) ||
-           !hf_proc_about(guard->lockrun, &about) || about.state == 'T' ||
+           !hf_proc_status(guard->lockrun, &about) || about.state == 'T' ||
            about.state == 't';
 }
 

@@ -113,10 +113,10 @@ bool proc_is_hidden(pid_t pid)
 bool proc_is_zombie(pid_t pid)
 {
     struct pollfd process = {.events = POLLIN};
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     bool has_exited;
 
-    if (hf_proc_about(pid, &about))
+    if (hf_proc_status(pid, &about))
         return about.is_over;
     /* /proc may hide the process. Its pidfd is readable once it has exited. */
     process.fd = hf_pidfd_open(pid);
@@ -130,10 +130,10 @@ bool proc_is_zombie(pid_t pid)
 bool proc_is_ending(pid_t pid)
 {
     struct pids threads = {.list = NULL};
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     bool is_ending;
 
-    if (!hf_proc_about(pid, &about))
+    if (!hf_proc_status(pid, &about))
         return proc_is_zombie(pid) || !exists(pid);
     if (!about.is_thread_ending)
         return false;
@@ -141,7 +141,7 @@ bool proc_is_ending(pid_t pid)
     is_ending = !threads.is_incomplete;
     for (size_t i = 0; is_ending && i < threads.count; i++) {
         is_ending =
-            !hf_proc_about(threads.list[i], &about) || about.is_thread_ending;
+            !hf_proc_status(threads.list[i], &about) || about.is_thread_ending;
     }
     pids_clear(&threads);
     return is_ending;
@@ -189,14 +189,14 @@ bool proc_children(pid_t pid, struct pids *to)
 static bool waits_for_stopped_child(pid_t pid, pid_t thread)
 {
     struct pids children = {.list = NULL};
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     char channel[64];
     bool waits;
 
     proc_wait_channel(thread, channel);
     waits = (strstr(channel, "clone") || strstr(channel, "fork")) &&
             add_children(pid, thread, &children) && children.count &&
-            hf_proc_about(children.list[children.count - 1], &about) &&
+            hf_proc_status(children.list[children.count - 1], &about) &&
             about.state == 'T';
     pids_clear(&children);
     return waits;
@@ -219,7 +219,7 @@ bool proc_is_stopping(pid_t pid)
 void proc_scan_once(struct pids *tree)
 {
     DIR *dir = opendir("/proc");
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     pid_t pid;
 
     if (!dir) {
@@ -227,7 +227,7 @@ void proc_scan_once(struct pids *tree)
         return;
     }
     while ((pid = next_number(dir))) {
-        if (hf_proc_about(pid, &about) && pids_has(tree, about.parent))
+        if (hf_proc_status(pid, &about) && pids_has(tree, about.parent))
             pids_add(tree, pid);
     }
     closedir(dir);

@@ -16,11 +16,11 @@
  * parent. */
 static bool is_orphan(const struct tree *tree, pid_t pid)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
     /* A process that /proc does not show counts as an orphan, because we cannot
      * tell whose exit it should wait for. */
-    return !hf_proc_about(pid, &about) || about.parent == getpid() ||
+    return !hf_proc_status(pid, &about) || about.parent == getpid() ||
            about.parent == tree->guardian;
 }
 

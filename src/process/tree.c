@@ -231,9 +231,9 @@ void tree_collect(struct tree *tree, struct pids *to)
 
 static bool is_running(pid_t pid)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
-    if (hf_proc_about(pid, &about))
+    if (hf_proc_status(pid, &about))
         return !about.is_over;
     return proc_is_hidden(pid) && !proc_is_zombie(pid);
 }
@@ -278,12 +278,12 @@ enum membership { IN_JOB, NOT_IN_JOB, HIDDEN };
  */
 static enum membership membership_of(struct tree *tree, pid_t pid)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     pid_t self = getpid();
     pid_t at = pid;
     int limit = tree_can_walk(tree) ? ANCESTORS_MAX : 0;
 
-    for (int i = 0; i < limit && hf_proc_about(at, &about); i++) {
+    for (int i = 0; i < limit && hf_proc_status(at, &about); i++) {
         if (about.parent == self)
             return pids_has(&tree->excluded, at) ? NOT_IN_JOB : IN_JOB;
         if (about.parent <= 1)
@@ -384,9 +384,10 @@ void tree_signal_each(struct tree *tree, const struct pids *pids, int number,
 
 static bool is_guardian(pid_t pid)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
-    return hf_proc_about(pid, &about) && strcmp(about.name, GUARDIAN_NAME) == 0;
+    return hf_proc_status(pid, &about) &&
+           strcmp(about.name, GUARDIAN_NAME) == 0;
 }
 
 static bool has_guardians(struct tree *tree)
@@ -445,9 +446,9 @@ void tree_signal(struct tree *tree, int number, enum tree_whom whom,
  * kernel. */
 static bool is_stopped(pid_t pid)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
-    return hf_proc_about(pid, &about) &&
+    return hf_proc_status(pid, &about) &&
            (about.state == 'T' ||
             (about.state == 'D' && proc_is_stopping(pid)));
 }

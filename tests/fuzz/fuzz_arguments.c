@@ -336,7 +336,7 @@ static void run(const struct line *line)
         must(fuzz_is_valid_error(&error, HF_ERR_USAGE));
     } else if (opts.action == HF_OPTS_RUN && !options.explained.is_given) {
         must(options.command && options.command[0]);
-        must(!options.key || !hf_key_check(options.whole_key, NULL));
+        must(!options.key || !hf_key_check(options.full_key, NULL));
         must(strlen(options.class_name) < HF_CLASS_NAME_SIZE);
     }
 }

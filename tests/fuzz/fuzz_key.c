@@ -99,7 +99,8 @@ static bool decode(const char *from, size_t size, char *to)
  */
 static void fill(const char *word)
 {
-    const struct hf_key_words words = {.command_path = "/c", .user = word};
+    const struct hf_key_placeholders words = {.command_path = "/c",
+                                              .user = word};
     size_t size = strlen(word);
     char back[HF_KEY_SIZE];
     char key[HF_KEY_SIZE];
@@ -112,7 +113,8 @@ static void fill(const char *word)
     must(strcmp(back, word) == 0);
 }
 
-static void expand(const char *template, const struct hf_key_words *words)
+static void expand(const char *template,
+                   const struct hf_key_placeholders *words)
 {
     struct hf_error error = {.code = HF_ERR_OK};
     char key[HF_KEY_SIZE] = "untouched";
@@ -133,7 +135,7 @@ static void expand(const char *template, const struct hf_key_words *words)
 static void any_path_makes_a_key(const char *path)
 {
     char hash[17];
-    const struct hf_key_words words = {
+    const struct hf_key_placeholders words = {
         .command_path = path, .line_hash = hash, .user = "0", .host = path};
     char key[HF_KEY_SIZE];
 
@@ -160,11 +162,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fill(first);
     any_path_makes_a_key(first);
     any_path_makes_a_key(second);
-    expand(first, &(struct hf_key_words){
+    expand(first, &(struct hf_key_placeholders){
                       .command_path = second, .user = second, .host = second});
-    expand(first, &(struct hf_key_words){.line_hash = second});
+    expand(first, &(struct hf_key_placeholders){.line_hash = second});
     if (!hf_key_check_template(first, NULL))
-        expand(first, &(struct hf_key_words){
+        expand(first, &(struct hf_key_placeholders){
                           .command_path = "/c", .user = "0", .host = "h"});
     free(first);
     free(second);

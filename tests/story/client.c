@@ -260,7 +260,7 @@ static void do_force(struct story *story, struct client *client,
         (struct hf_force_in){.token = other->hold.token, .reason = "stuck"};
     if (story_has(story, "by-session"))
         memcpy(request.in.force.session, other->session.id, HF_SESSION_ID_SIZE);
-    memcpy(request.in.force.id, other->asked.words.id, HF_FORCE_ID_SIZE);
+    memcpy(request.in.force.id, other->asked.approval.id, HF_FORCE_ID_SIZE);
     snprintf(request.in.force.digits, HF_FORCE_DIGITS_SIZE, "%06u",
              (unsigned)(other->asked.hold.token % 1000000));
     if (!story_ask(story, client, &request)) {
@@ -281,7 +281,7 @@ static void do_plain(struct story *story, struct client *client,
 
     story_start_request(client, &request, kind);
     if (kind == HF_REQUEST_JOB)
-        request.in.job.phase =
+        request.in.process.phase =
             story_has(story, "gone") ? HF_PHASE_GONE : HF_PHASE_STARTED;
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
@@ -332,8 +332,8 @@ static void do_watches(struct story *story, struct client *client)
     story_start_request(client, &client->watch, HF_REQUEST_WATCH);
     client->watch.in.watch.after = request.out.epoch.store_revision;
     hf_request_clear(&request);
-    client->watch.whole = story->count > 2;
-    if (client->watch.whole)
+    client->watch.exact_key = story->count > 2;
+    if (client->watch.exact_key)
         snprintf(client->watch.key, sizeof(client->watch.key), "t/n/%s",
                  story_word(story, 2));
     client->watching = true;

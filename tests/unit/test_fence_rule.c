@@ -42,7 +42,7 @@ static void tokens_are_strict_decimals_from_one_to_the_largest(void **state)
     (void)state;
     while (read_line(table, line, sizeof(line))) {
         char *tab = strchr(line, '\t');
-        struct hf_fence_words words = {.token = tab ? tab + 1 : ""};
+        struct hf_fence_arguments words = {.token = tab ? tab + 1 : ""};
         struct hf_fence_holder claim = {0};
         struct hf_error error = {HF_ERR_OK, ""};
         enum hf_err err = hf_fence_holder_make(&words, &claim, &error);
@@ -65,7 +65,7 @@ static void tokens_are_strict_decimals_from_one_to_the_largest(void **state)
 
 static void a_line_end_is_no_part_of_a_token(void **state)
 {
-    struct hf_fence_words words = {.env_token = "7\n"};
+    struct hf_fence_arguments words = {.env_token = "7\n"};
     struct hf_fence_holder claim = {0};
     struct hf_error error;
 
@@ -153,7 +153,7 @@ static void without_a_key_the_mark_keeps_its_own(void **state)
 
 static void without_a_token_the_message_names_likely_causes(void **state)
 {
-    struct hf_fence_words words = {.env_token = ""};
+    struct hf_fence_arguments words = {.env_token = ""};
     struct hf_fence_holder claim = {0};
     struct hf_error error;
 
@@ -170,7 +170,7 @@ static void without_a_token_the_message_names_likely_causes(void **state)
 }
 
 /* Check that `words` yield the session id `session`. "" stands for no id. */
-static void expect_session(struct hf_fence_words words, const char *session)
+static void expect_session(struct hf_fence_arguments words, const char *session)
 {
     struct hf_fence_holder claim = {0};
     struct hf_error error;
@@ -183,32 +183,32 @@ static void the_session_is_only_used_with_its_own_token(void **state)
 {
     (void)state;
     expect_session(
-        (struct hf_fence_words){.env_token = "7", .env_session = "s"}, "s");
-    expect_session((struct hf_fence_words){.token = "7", .env_session = "s"},
-                   "");
-    expect_session((struct hf_fence_words){.token = "7",
-                                           .env_token = "7",
-                                           .env_session = "s"},
+        (struct hf_fence_arguments){.env_token = "7", .env_session = "s"}, "s");
+    expect_session(
+        (struct hf_fence_arguments){.token = "7", .env_session = "s"}, "");
+    expect_session((struct hf_fence_arguments){.token = "7",
+                                               .env_token = "7",
+                                               .env_session = "s"},
                    "s");
-    expect_session((struct hf_fence_words){.token = "8",
-                                           .env_token = "7",
-                                           .env_session = "s"},
+    expect_session((struct hf_fence_arguments){.token = "8",
+                                               .env_token = "7",
+                                               .env_session = "s"},
                    "");
     expect_session(
-        (struct hf_fence_words){
+        (struct hf_fence_arguments){
             .token = "8", .session = "g", .env_token = "7", .env_session = "s"},
         "g");
-    expect_session((struct hf_fence_words){.session = "",
-                                           .env_token = "7",
-                                           .env_session = "s"},
+    expect_session((struct hf_fence_arguments){.session = "",
+                                               .env_token = "7",
+                                               .env_session = "s"},
                    "");
-    expect_session((struct hf_fence_words){.env_token = "7", .env_session = ""},
-                   "");
+    expect_session(
+        (struct hf_fence_arguments){.env_token = "7", .env_session = ""}, "");
 }
 
 static void ids_have_an_alphabet_and_a_length(void **state)
 {
-    struct hf_fence_words words = {.token = "7"};
+    struct hf_fence_arguments words = {.token = "7"};
     struct hf_fence_holder claim = {0};
     struct hf_error error;
     char session[HF_FENCE_SESSION_SIZE + 1];
@@ -231,7 +231,7 @@ static void ids_have_an_alphabet_and_a_length(void **state)
 
 static void keys_are_checked_and_names_completed(void **state)
 {
-    struct hf_fence_words words = {.token = "7", .env_key = "t/n/k"};
+    struct hf_fence_arguments words = {.token = "7", .env_key = "t/n/k"};
     struct hf_fence_holder claim = {0};
     struct hf_error error;
 

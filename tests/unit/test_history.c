@@ -301,7 +301,8 @@ static void submit(struct hf_transport *transport, struct hf_request *request,
     } else {
         REQUIRE(!hf_history_answer(model.history, request, &request->error));
         request->out.trail.is_current = true;
-        request->out.trail.now_ms = request->out.trail.whole_ms = model.now_ms;
+        request->out.trail.now_ms = request->out.trail.watermark_ms =
+            model.now_ms;
     }
     model.answered = request;
 }
@@ -386,7 +387,7 @@ static void ask_who(void)
     struct hf_source source = {.spans = &spans,
                                .sys = &sys,
                                .transport = &model.transport,
-                               .is_whole = true,
+                               .is_exact_key = true,
                                .now_ms = model.now_ms,
                                .window = &spans.window,
                                .needs_certainty = true};
@@ -419,7 +420,7 @@ static void ask_who(void)
 static void ask_last_run(void)
 {
     struct hf_request request = {
-        .kind = HF_REQUEST_TRAIL, .whole = true, .in.trail.last = 1};
+        .kind = HF_REQUEST_TRAIL, .exact_key = true, .in.trail.last = 1};
     const struct hf_trail_out *out = &request.out.trail;
     int key = (int)draw(0, KEYS - 1);
     const struct hold *last = NULL;

@@ -96,7 +96,8 @@ static void a_name_without_slash_gets_the_default_namespace(void **state)
 
 static void expands(const char *path, const char *hash, const char *wanted)
 {
-    struct hf_key_words words = {.command_path = path, .line_hash = hash};
+    struct hf_key_placeholders words = {.command_path = path,
+                                        .line_hash = hash};
     char key[HF_KEY_SIZE];
     struct hf_error error = {.text = ""};
 
@@ -127,7 +128,7 @@ static void a_command_line_has_the_key_of_its_command_and_more(void **state)
 
 static void long_paths_differ_still(void **state)
 {
-    struct hf_key_words words = {0};
+    struct hf_key_placeholders words = {0};
     char path[3000];
     char first[HF_KEY_SIZE];
     char second[HF_KEY_SIZE];

@@ -113,7 +113,7 @@ static void a_key_is_completed_or_refused(void **state)
 
     (void)state;
     read_words(WORDS("--key", "backup", "true"), &options, &error);
-    assert_string_equal(options.whole_key, "local/default/backup");
+    assert_string_equal(options.full_key, "local/default/backup");
     assert_int_equal(
         read_words(WORDS("--key", "a b", "true"), &options, &error),
         HF_ERR_USAGE);

@@ -75,13 +75,13 @@ bool proc_children(pid_t pid, struct pids *to)
     return true;
 }
 
-bool hf_proc_about(pid_t pid, struct hf_proc_about *about)
+bool hf_proc_status(pid_t pid, struct hf_proc_status *about)
 {
     if (pid > HIDDEN_BASE)
         return false;
     assert_int_equal(pid, listed);
     was_looked_at_early = was_looked_at_early || !is_pinned;
-    *about = (struct hf_proc_about){.state = state, .parent = parent};
+    *about = (struct hf_proc_status){.state = state, .parent = parent};
     return true;
 }
 

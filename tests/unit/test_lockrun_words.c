@@ -206,7 +206,7 @@ static void long_names_keep_their_ends(void **state)
 /* ---- the environment --------------------------------------------------------
  */
 
-static const struct environment_words words = {
+static const struct environment_values words = {
     .token = (UINT64_C(3) << 48) | 77,
     .key = "t/n/k",
     .class_name = "batch",
@@ -264,7 +264,7 @@ static void the_variables_of_an_outer_lease_are_replaced(void **state)
 
 static void unset_variables_are_not_inherited_from_an_outer_lease(void **state)
 {
-    struct environment_words without = words;
+    struct environment_values without = words;
     struct environment made;
     struct hf_error error;
 
@@ -290,7 +290,7 @@ static void a_hook_gets_its_event_and_nothing_of_another_hold(void **state)
                                             .status = 75,
                                             .holder = &holder,
                                             .since = "2026"};
-    const struct environment_words busy = {
+    const struct environment_values busy = {
         .key = "t/n/k", .class_name = "batch", .event = &event};
     struct environment made;
     struct hf_error error;

@@ -50,14 +50,14 @@ static pid_t start(void)
 
 static void a_process_is_described(void **state)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     struct timespec now;
     pid_t pid = start();
     uint64_t ticks;
     siginfo_t info;
 
     (void)state;
-    assert_true(hf_proc_about(pid, &about));
+    assert_true(hf_proc_status(pid, &about));
     assert_int_equal(about.state, 'T');
     assert_int_equal(about.parent, getpid());
     assert_string_equal(about.name, "a) Z 1 (b) 2");
@@ -69,19 +69,19 @@ static void a_process_is_described(void **state)
     /* Let the child exit without reaping it, so that it is a zombie. */
     kill(pid, SIGCONT);
     assert_int_equal(waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT), 0);
-    assert_true(hf_proc_about(pid, &about));
+    assert_true(hf_proc_status(pid, &about));
     assert_int_equal(about.state, 'Z');
     assert_true(about.is_over && about.is_thread_ending);
     assert_int_equal(waitpid(pid, NULL, 0), pid);
-    assert_false(hf_proc_about(pid, &about));
+    assert_false(hf_proc_status(pid, &about));
 }
 
 static void a_reused_pid_is_younger_than_what_had_it(void **state)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
     (void)state;
-    assert_true(hf_proc_about(getpid(), &about));
+    assert_true(hf_proc_status(getpid(), &about));
     assert_false(hf_proc_is_younger(&about, 0));
     /* Every process is younger than the largest possible age. */
     assert_true(hf_proc_is_younger(&about, INT64_MAX));

@@ -75,7 +75,7 @@ static void fill(struct hf_request *request, enum hf_request_kind kind,
     memcpy(request->session.id, session, sizeof(session));
     request->session.was_unsure = true;
     memcpy(request->key, holds[0].key, sizeof(request->key));
-    request->whole = true;
+    request->exact_key = true;
     request->kind = kind;
     switch (kind) {
     case HF_REQUEST_SESSION_OPEN:

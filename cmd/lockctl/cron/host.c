@@ -276,14 +276,14 @@ const struct crontab_line *cron_host_next(const struct cron_host *host,
  * points into `variables`. */
 static char *find_zone_of_daemon(struct hf_buf *variables)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     char text[16];
     long pid;
 
     if (hf_proc_read("/run/crond.pid", text, sizeof(text)) <= 0)
         return NULL;
     pid = strtol(text, NULL, 10);
-    if (!hf_proc_about((pid_t)pid, &about) ||
+    if (!hf_proc_status((pid_t)pid, &about) ||
         !hf_begins_with(about.name, "cron") ||
         hf_file_read(AT_FDCWD, phrase_of("/proc/%ld/environ", pid).text,
                      variables))

@@ -165,7 +165,7 @@ static struct history_run current_run(const struct history_job *job)
 
 static int compare_with_sum(const void *key, const void *sum)
 {
-    return strcmp(key, ((const struct hf_job_sum *)sum)->key);
+    return strcmp(key, ((const struct hf_job_totals *)sum)->key);
 }
 
 static int compare_runs(const void *left, const void *right)
@@ -174,7 +174,7 @@ static int compare_runs(const void *left, const void *right)
 }
 
 static void count_run(const struct history_run *run, int64_t from_ms,
-                      struct hf_job_sum *sum)
+                      struct hf_job_totals *sum)
 {
     if (run->has_ended && run->info.who.since_wall_ms < from_ms &&
         !history_may_have_ended_since(run, from_ms))
@@ -185,14 +185,14 @@ static void count_run(const struct history_run *run, int64_t from_ms,
 }
 
 /* An arbiter sends the counts, and a local store the runs themselves. */
-static struct hf_job_sum count_runs(const struct history *history,
-                                    const struct history_job *job)
+static struct hf_job_totals count_runs(const struct history *history,
+                                       const struct history_job *job)
 {
     const struct history_runs *runs = &history->runs;
     const struct history_run wanted = last_run(job);
-    const struct hf_job_sum *sent = NULL;
+    const struct hf_job_totals *sent = NULL;
     const struct history_run *run = NULL;
-    struct hf_job_sum sum = {.runs = 0};
+    struct hf_job_totals sum = {.runs = 0};
 
     if (history->sum_count)
         sent = bsearch(wanted.info.key, history->sums, history->sum_count,
@@ -244,7 +244,7 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
         job->info.running.run.started_ms && !job->info.failures;
     struct history_run run = shows_current ? current_run(job) : last_run(job);
     const struct hf_holder *who = &run.info.who;
-    struct hf_job_sum sum = count_runs(&listing->history, job);
+    struct hf_job_totals sum = count_runs(&listing->history, job);
 
     table_add(table, key);
     table_add(table, hf_job_state_names[job->info.state]);
@@ -315,7 +315,7 @@ static void print_problem(struct lockctl *ctl, const struct listing *listing,
 static void add_counts_json(const struct listing *listing,
                             const struct history_job *job, struct hf_json *json)
 {
-    struct hf_job_sum sum = count_runs(&listing->history, job);
+    struct hf_job_totals sum = count_runs(&listing->history, job);
 
     hf_json_u64(json, "runs", sum.runs);
     hf_json_u64(json, "failures", sum.failures);
@@ -536,7 +536,7 @@ static int print_jobs(struct lockctl *ctl, struct listing *listing)
     for (size_t i = 0; !ctl->options.is_json && i < problems; i++)
         print_problem(ctl, listing, &jobs->list[i]);
     problems += print_hosts(ctl, &listing->hosts);
-    if (!is_known && (is_check || listing->history.is_whole ||
+    if (!is_known && (is_check || listing->history.is_exact_key ||
                       job_is_name(listing->operand)))
         return fail_no_job(ctl, listing);
     if (!is_known && !ctl->options.is_json && isatty(STDOUT_FILENO))
@@ -555,13 +555,13 @@ static enum hf_err read_named_jobs(struct lockctl *ctl, struct listing *listing,
     struct history *history = &listing->history;
 
     listing->key[0] = '\0';
-    history->is_whole = false;
+    history->is_exact_key = false;
     if (read_jobs(ctl, listing, &query, error))
         return error->code;
     jobs_keep_named(&history->jobs, listing->operand);
     /* That makes it cheaper to read the past. */
-    history->is_whole = history->jobs.count == 1;
-    if (history->is_whole)
+    history->is_exact_key = history->jobs.count == 1;
+    if (history->is_exact_key)
         memcpy(listing->key, history->jobs.list->info.last.key, HF_KEY_SIZE);
     return HF_ERR_OK;
 }
@@ -581,7 +581,7 @@ static enum hf_err read_wanted_jobs(struct lockctl *ctl,
         return read_named_jobs(ctl, listing, error);
     if (read_jobs(ctl, listing, &query, error))
         return error->code;
-    if (ctl->options.is_check && !listing->history.is_whole)
+    if (ctl->options.is_check && !listing->history.is_exact_key)
         drop_own_check(&listing->history.jobs);
     return listing->operand[0]
                ? HF_ERR_OK
@@ -594,7 +594,7 @@ static int list_jobs(struct lockctl *ctl, struct listing *listing)
     struct hf_error error;
 
     if (operand_keys(ctl, listing->operand, listing->key,
-                     &listing->history.is_whole, &error) ||
+                     &listing->history.is_exact_key, &error) ||
         lockctl_open(ctl, true, &error) ||
         read_wanted_jobs(ctl, listing, &error))
         return lockctl_fail(&error);
@@ -675,7 +675,7 @@ int lockctl_forget(struct lockctl *ctl)
     if (!listing.operand[0])
         status = lockctl_failf(HF_ERR_USAGE, "the name of the job is empty");
     else if (job_operand(ctl, listing.operand, listing.key,
-                         &listing.history.is_whole, &error) ||
+                         &listing.history.is_exact_key, &error) ||
              lockctl_open(ctl, false, &error) ||
              read_jobs(ctl, &listing, &query, &error))
         status = lockctl_fail(&error);

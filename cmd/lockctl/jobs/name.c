@@ -96,12 +96,12 @@ static enum hf_err choose_key(const struct history_jobs *jobs, const char *name,
 }
 
 enum hf_err job_operand(struct lockctl *ctl, const char *operand,
-                        char key[HF_KEY_SIZE], bool *is_whole,
+                        char key[HF_KEY_SIZE], bool *is_exact_key,
                         struct hf_error *error)
 {
     const struct job_query query = {.states = HF_JOB_ALL_STATES,
                                     .search = operand};
-    enum hf_err err = operand_keys(ctl, operand, key, is_whole, error);
+    enum hf_err err = operand_keys(ctl, operand, key, is_exact_key, error);
     struct history history = {.key = ""};
     struct hf_jobs_out summary;
 
@@ -124,10 +124,10 @@ enum hf_err job_operand(struct lockctl *ctl, const char *operand,
 enum hf_err job_operand_key(struct lockctl *ctl, const char *operand,
                             char key[HF_KEY_SIZE], struct hf_error *error)
 {
-    bool is_whole;
+    bool is_exact_key;
 
     return job_is_name(operand)
-               ? job_operand(ctl, operand, key, &is_whole, error)
+               ? job_operand(ctl, operand, key, &is_exact_key, error)
                : operand_key(ctl, operand, key, error);
 }
 

@@ -22,7 +22,7 @@ void jobs_keep_named(struct history_jobs *jobs, const char *name);
  * jobs_read; USAGE, also if several jobs have the name.
  */
 enum hf_err job_operand(struct lockctl *ctl, const char *operand,
-                        char key[HF_KEY_SIZE], bool *is_whole,
+                        char key[HF_KEY_SIZE], bool *is_exact_key,
                         struct hf_error *error);
 
 /* Like job_operand, for a command that takes no prefix. */

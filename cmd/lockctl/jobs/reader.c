@@ -28,11 +28,11 @@ static enum hf_err read_pages(struct lockctl *ctl, struct history *history,
     const struct job_query *query = reading->query;
     const struct user_jobs *own = host_jobs_of(&reading->crontabs, geteuid());
     struct hf_request list = {.kind = HF_REQUEST_JOB_LIST,
-                              .whole = history->is_whole,
+                              .exact_key = history->is_exact_key,
                               .is_partial = query->is_partial};
     const struct hf_jobs_out *page = &list.out.jobs;
     struct hf_cron_list crontabs = reading->list;
-    struct hf_jobs_in *in = &list.in.jobs;
+    struct hf_job_query *in = &list.in.jobs;
     enum hf_err err;
     bool more;
 

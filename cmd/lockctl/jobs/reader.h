@@ -6,11 +6,11 @@
 #include "cmd/lockctl/cron/user_jobs.h"
 #include "cmd/lockctl/report/history_reader.h"
 
-/* Which jobs to read, besides `key` and `is_whole` of struct history. */
+/* Which jobs to read, besides `key` and `is_exact_key` of struct history. */
 struct job_query {
-    const char *states;         /* as in struct hf_jobs_in, or NULL */
-    const char *search;         /* as in struct hf_jobs_in, or NULL */
-    int64_t recovered_since_ms; /* as in struct hf_jobs_in */
+    const char *states;         /* as in struct hf_job_query, or NULL */
+    const char *search;         /* as in struct hf_job_query, or NULL */
+    int64_t recovered_since_ms; /* as in struct hf_job_query */
     size_t enough;   /* Read no further page after so many jobs; 0 reads all. */
     bool wants_past; /* Also read the past runs in the stores of other users. */
     bool skips_other_users;

@@ -28,7 +28,7 @@ static void add_json(struct hf_json *json, const char *name,
 {
     hf_json_object(json, name);
     hf_json_text(json, "key", force->hold.key);
-    hold_force_json(json, &force->words);
+    hold_force_json(json, &force->approval);
     hf_json_text(json, "enforcement", force->fenced ? "fenced" : "advisory");
     hf_json_text(json, "asked_as", force->asked_as);
     history_time_json(json, "asked", force->asked_wall_ms);
@@ -97,10 +97,10 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
     line_add(to, "class", "%s (%s)", who->class_name,
              force->fenced ? "fenced" : "advisory");
     line_add(to, "effect", "%s", effect_of(force));
-    line_add(to, "asked by", "%s (%s) at %s", force->words.asked_by,
+    line_add(to, "asked by", "%s (%s) at %s", force->approval.asked_by,
              force->asked_as, time_print(force->asked_wall_ms).text);
-    if (force->words.reason[0])
-        line_add(to, "reason", "%s", force->words.reason);
+    if (force->approval.reason[0])
+        line_add(to, "reason", "%s", force->approval.reason);
 }
 
 /* Sends a FORCE or APPROVE request. On success, request->out.forces has exactly
@@ -158,7 +158,7 @@ int lockctl_force_release(struct lockctl *ctl)
             &ctl->out,
             "\nThe key is still held. Within 10 minutes, another person must "
             "run:\n    lockctl approve %s\n",
-            request->out.forces.items->words.id);
+            request->out.forces.items->approval.id);
     return 0;
 }
 
@@ -201,10 +201,10 @@ static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
     for (size_t i = 0; i < list.out.forces.count && !err; i++) {
         const struct hf_force *force = &list.out.forces.items[i];
 
-        if (strcmp(force->words.id, id) != 0)
+        if (strcmp(force->approval.id, id) != 0)
             continue;
         memcpy(request->key, force->hold.key, sizeof(request->key));
-        memcpy(request->in.force.id, force->words.id,
+        memcpy(request->in.force.id, force->approval.id,
                sizeof(request->in.force.id));
     }
     is_cut_off = !err && !request->key[0] && list.out.forces.more;
@@ -289,8 +289,8 @@ static void print_approval(struct lockctl *ctl, const struct hf_force *force)
         (void)hf_buf_add_str(&ctl->out, "\nYou could approve this request.\n");
     } else {
         (void)hf_buf_printf(&ctl->out, "%s: %s by %s and %s; %s\n",
-                            force->hold.key, outcome, force->words.asked_by,
-                            force->words.approved_by,
+                            force->hold.key, outcome, force->approval.asked_by,
+                            force->approval.approved_by,
                             has_ended ? "the hold has ended"
                                       : "the hold ends when its job has "
                                         "stopped or its lease has expired");
@@ -338,18 +338,18 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
     for (size_t i = 0; i < list->out.forces.count; i++) {
         const struct hf_force *force = &list->out.forces.items[i];
 
-        table_add(&table, force->words.id);
+        table_add(&table, force->approval.id);
         table_add(&table, force->hold.key);
         table_add(&table, time_print(force->asked_wall_ms).text);
-        table_add(&table, force->words.asked_by);
-        if (force->words.approved_by[0])
-            table_addf(&table, "approved by %s", force->words.approved_by);
+        table_add(&table, force->approval.asked_by);
+        if (force->approval.approved_by[0])
+            table_addf(&table, "approved by %s", force->approval.approved_by);
         else
             table_addf(&table, "open, %s left",
                        age_print(force->remaining_ms).text);
         table_add(&table, hf_holder_where(&force->hold.who));
         table_addf(&table, "%" PRIu64, force->hold.token);
-        table_add(&table, force->words.reason);
+        table_add(&table, force->approval.reason);
     }
     table_finish(&table, terminal_width(), &ctl->out);
 }

@@ -26,14 +26,14 @@ static enum hf_err read_prefix(struct lockctl *ctl, char prefix[HF_KEY_SIZE],
                                struct hf_error *error)
 {
     const char *operand = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
-    bool is_whole;
+    bool is_exact_key;
 
     /* An empty PREFIX needs --all-keys, so that an unset shell variable cannot
      * freeze everything. */
     if (ctl->options.is_all == (*operand != '\0'))
         return hf_error_set(error, HF_ERR_USAGE,
                             "give either a PREFIX or --all-keys");
-    return job_operand(ctl, operand, prefix, &is_whole, error);
+    return job_operand(ctl, operand, prefix, &is_exact_key, error);
 }
 
 /* A misspelled name must not seem to pause a job. A key or a prefix may be that

@@ -76,7 +76,7 @@ static _Noreturn void send_store(const struct lockctl *root, uid_t uid,
 {
     struct history history = {.key = wanted->key,
                               .context = wanted->context,
-                              .is_whole = wanted->is_whole,
+                              .is_exact_key = wanted->is_exact_key,
                               .with_slots = wanted->with_slots};
     struct lockctl ctl = {
         .opts = root->opts, .since_ms = root->since_ms, .is_quiet = true};

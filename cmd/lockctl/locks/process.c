@@ -30,19 +30,19 @@ static bool is_here(const struct hf_holder *who)
  * other users' processes with hidepid. */
 static bool is_hidden(pid_t pid)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
-    return !hf_proc_about(pid, &about) && (!kill(pid, 0) || errno == EPERM);
+    return !hf_proc_status(pid, &about) && (!kill(pid, 0) || errno == EPERM);
 }
 
 static void add_process(struct process_tree *tree, uint32_t pid)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     struct process *process = &tree->list[tree->count];
 
     if (tree->count == PROCESSES_MAX) {
         tree->more = true;
-    } else if (hf_proc_about((pid_t)pid, &about)) {
+    } else if (hf_proc_status((pid_t)pid, &about)) {
         process->pid = pid;
         process->state = about.state;
         memcpy(process->name, about.name, sizeof(process->name));
@@ -114,7 +114,7 @@ void process_tree_read(const struct hf_hold_info *info,
                        struct process_tree *tree)
 {
     const struct hf_holder *who = &info->who;
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
     memset(tree, 0, sizeof(*tree));
     if (who->pid == 0 || info->is_foreign || !hf_proc_is_ours() ||
@@ -123,7 +123,7 @@ void process_tree_read(const struct hf_hold_info *info,
     tree->is_hidden = is_hidden((pid_t)who->pid);
     if (tree->is_hidden)
         return;
-    tree->has_lost_holder = !hf_proc_about((pid_t)who->pid, &about) ||
+    tree->has_lost_holder = !hf_proc_status((pid_t)who->pid, &about) ||
                             about.is_over ||
                             hf_proc_is_younger(&about, info->age_ms);
     if (tree->has_lost_holder) {

@@ -525,7 +525,7 @@ static enum hf_err read_related(struct shown *shown, struct hf_error *error)
     if (err)
         return err;
     shown->history.key = shown->show.key;
-    shown->history.is_whole = true;
+    shown->history.is_exact_key = true;
     shown->history.wants_sums = true;
     if (!history_read_all(shown->ctl, &shown->history, error))
         return HF_ERR_OK;
@@ -591,7 +591,7 @@ static void explain_key(struct shown *shown)
 static enum hf_err fetch_epoch(struct shown *shown, struct hf_error *error)
 {
     memcpy(shown->epoch.key, shown->show.key, sizeof(shown->epoch.key));
-    shown->epoch.whole = true;
+    shown->epoch.exact_key = true;
     return lockctl_call(shown->ctl, &shown->epoch, error);
 }
 

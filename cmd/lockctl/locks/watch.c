@@ -140,7 +140,7 @@ static enum hf_err start_at_current_revision(struct watching *watching,
     /* Each cluster has its own revisions, so ask the cluster that serves the
      * watched keys. */
     memcpy(epoch.key, watching->request.key, sizeof(epoch.key));
-    epoch.whole = watching->request.whole;
+    epoch.exact_key = watching->request.exact_key;
     lockctl_address(watching->ctl, &watching->request);
     err = lockctl_call(watching->ctl, &epoch, error);
     watching->request.in.watch.after = epoch.out.epoch.store_revision;
@@ -249,7 +249,7 @@ int lockctl_watch(struct lockctl *ctl)
     struct hf_error error;
     int status;
 
-    if (operand_keys(ctl, what, request->key, &request->whole, &error) ||
+    if (operand_keys(ctl, what, request->key, &request->exact_key, &error) ||
         lockctl_open(ctl, true, &error) ||
         start_at_current_revision(&watching, &error))
         return lockctl_fail(&error);

@@ -109,8 +109,8 @@ static struct phrase describe_job(const struct hf_job_info *job,
     if (force)
         return phrase_of("%s on %s; %s and %s have forced this lock: %s",
                          job->why, hf_holder_where(&job->last.who),
-                         force->words.asked_by, force->words.approved_by,
-                         force->words.reason);
+                         force->approval.asked_by, force->approval.approved_by,
+                         force->approval.reason);
     if (job->failures)
         return phrase_of("%s on %s", job->why, hf_holder_where(&job->last.who));
     return phrase_of("%s", job->why);

@@ -43,7 +43,7 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         const struct history_run *run = &history->runs.list[i];
         const struct hf_holder *who = &run->info.who;
 
-        table_add(&table, history->is_whole && !hf_key_slot(run->info.key)
+        table_add(&table, history->is_exact_key && !hf_key_slot(run->info.key)
                               ? ""
                               : run->info.key);
         table_add(&table, time_print(who->since_wall_ms).text);
@@ -109,10 +109,10 @@ static void print_json(struct lockctl *ctl, const struct history *history,
 
 /*
  * Reads the counts of refused runs. The store treats refused->key as a prefix.
- * So if the user asked for one key (`is_whole`), we drop the unrelated keys
+ * So if the user asked for one key (`is_exact_key`), we drop the unrelated keys
  * that merely begin with the same text.
  */
-static void read_refused(struct lockctl *ctl, bool is_whole,
+static void read_refused(struct lockctl *ctl, bool is_exact_key,
                          struct history *refused)
 {
     struct history_runs *runs = &refused->runs;
@@ -120,7 +120,7 @@ static void read_refused(struct lockctl *ctl, bool is_whole,
 
     refused_read_all(ctl, refused);
     for (size_t i = 0; i < runs->count; i++) {
-        if (hf_key_matches(runs->list[i].info.key, refused->key, is_whole))
+        if (hf_key_matches(runs->list[i].info.key, refused->key, is_exact_key))
             runs->list[kept++] = runs->list[i];
     }
     runs->count = kept;
@@ -158,7 +158,7 @@ int lockctl_history(struct lockctl *ctl)
 
     if (ctl->options.since)
         history.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 - ctl->since_ms;
-    if (job_operand(ctl, what, key, &history.is_whole, &error) ||
+    if (job_operand(ctl, what, key, &history.is_exact_key, &error) ||
         lockctl_open(ctl, true, &error) ||
         history_read_all(ctl, &history, &error)) {
         history_clear(&history);
@@ -166,7 +166,7 @@ int lockctl_history(struct lockctl *ctl)
     }
     filter_runs(&ctl->options, history.from_ms, &history.runs);
     if (!ctl->options.is_failed && !ctl->options.count.is_given)
-        read_refused(ctl, history.is_whole, &refused);
+        read_refused(ctl, history.is_exact_key, &refused);
     if (ctl->options.is_json) {
         print_json(ctl, &history, &refused);
     } else {

@@ -59,8 +59,8 @@ static void set_result(struct history_run *run, struct hf_result result)
 
 static bool is_asked_for(const struct history *history, const char *key)
 {
-    return hf_key_matches(key, history->key, history->is_whole) &&
-           (!history->is_whole || history->with_slots ||
+    return hf_key_matches(key, history->key, history->is_exact_key) &&
+           (!history->is_exact_key || history->with_slots ||
             !hf_key_slot_of(key, history->key));
 }
 
@@ -191,7 +191,7 @@ static enum hf_err read_cluster(struct lockctl *ctl, struct history *history,
                                .jobs = history->sums,
                                .job_count = history->sum_count,
                                .job_room = history->sum_count,
-                               .is_whole = history->is_whole,
+                               .is_exact_key = history->is_exact_key,
                                .from_ms = history->from_ms,
                                .last = history->wants_sums,
                                .skip_runs = history->skip_runs};
@@ -203,8 +203,8 @@ static enum hf_err read_cluster(struct lockctl *ctl, struct history *history,
     err = hf_source_read(&source, error);
     if (!err && source.away.code)
         lockctl_note("nothing is known after %s: %s",
-                     source.whole_ms ? time_print(source.whole_ms).text
-                                     : "the last change in the trail",
+                     source.watermark_ms ? time_print(source.watermark_ms).text
+                                         : "the last change in the trail",
                      source.away.text);
     for (size_t i = 0; !err && i < spans.found.count; i++)
         add_span(history, &spans.found.list[i], source.is_current);

@@ -71,11 +71,11 @@ struct history_jobs {
 
 struct history {
     /* The caller sets the members `key` through `skip_runs`. `key` is one key
-     * if `is_whole` is set, and otherwise a prefix. */
+     * if `is_exact_key` is set, and otherwise a prefix. */
     const char *key;
-    bool is_whole;
+    bool is_exact_key;
     const void *context; /* for an others_read_fn */
-    /* With `is_whole`, also include the runs of the keys KEY/slot-N, which
+    /* With `is_exact_key`, also include the runs of the keys KEY/slot-N, which
      * lockrun --slots uses. */
     bool with_slots;
     /* Runs that ended before this time may be left out; 0 asks for all runs.
@@ -89,7 +89,7 @@ struct history {
     bool wants_sums;
     bool
         skip_runs; /* With `wants_sums`, the last runs are not needed either. */
-    struct hf_job_sum *sums;
+    struct hf_job_totals *sums;
     size_t sum_count;
     struct history_runs runs;
     struct history_jobs jobs; /* only `lockctl jobs` fills this */

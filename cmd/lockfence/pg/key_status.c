@@ -30,7 +30,8 @@ enum hf_err key_status_read(struct hf_sys *sys, const char *store,
 {
     const struct hf_open_options options = {.store = store, .read_only = true};
     struct hf_request show = {.kind = HF_REQUEST_SHOW};
-    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW, .whole = true};
+    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW,
+                               .exact_key = true};
     struct hf_transport *transport = NULL;
     enum hf_err err;
 

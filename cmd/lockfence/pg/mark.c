@@ -178,8 +178,8 @@ static enum hf_err choose_below(const struct lockfence_run *run,
     enum hf_err err;
 
     if (given) {
-        const struct hf_fence_words words = {.token = given,
-                                             .token_name = "--below"};
+        const struct hf_fence_arguments words = {.token = given,
+                                                 .token_name = "--below"};
         struct hf_fence_holder holder = {.token = 0};
 
         err = hf_fence_holder_make(&words, &holder, run->error);

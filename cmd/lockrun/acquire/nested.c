@@ -39,11 +39,11 @@ static bool is_ancestor(pid_t pid)
     if (at == pid || !hf_proc_is_ours())
         return at == pid;
     for (int i = 0; at > 1 && i < ANCESTORS_MAX; i++) {
-        struct hf_proc_about about;
+        struct hf_proc_status about;
 
         if (at == pid)
             return true;
-        if (!hf_proc_about(at, &about))
+        if (!hf_proc_status(at, &about))
             return false;
         at = about.parent;
     }
@@ -54,12 +54,12 @@ static bool is_ancestor(pid_t pid)
 static bool is_running(const struct hf_hold_info *info)
 {
     pid_t pid = (pid_t)info->who.pid;
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
     if (!hf_proc_is_ours())
         return true;
     /* /proc may hide other users' processes (hidepid). */
-    if (!hf_proc_about(pid, &about))
+    if (!hf_proc_status(pid, &about))
         return !kill(pid, 0) || errno != ESRCH;
     return !about.is_over && !hf_proc_is_younger(&about, info->age_ms);
 }
@@ -219,7 +219,7 @@ static void join(struct run *run, const struct hf_hold_info *info)
 {
     /* Set the LOCK_* variables of the outer hold again: something in between,
      * such as sudo, may have cleared the environment. */
-    const struct environment_words words = {
+    const struct environment_values words = {
         .token = info->token,
         .key = run->fsm.key,
         .class_name = info->who.class_name,

@@ -216,7 +216,7 @@ void report_end(struct run *run, int status)
      * log and the failure hook then get the value of --key, if any. */
     if (!run->fsm.key[0] &&
         (run->options->on_failure || run->options->log.index))
-        fsm_set_key(&run->fsm, run->options->whole_key);
+        fsm_set_key(&run->fsm, run->options->full_key);
     if ((has_failed || is_refused || run->output.tail[0]) &&
         run->options->log.index != LOG_TO_NONE)
         write_log(run, is_refused, status);

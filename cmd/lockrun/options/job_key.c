@@ -80,7 +80,7 @@ enum hf_err job_key(const struct lockrun_options *options,
      * the lock, the secret stays all zero, so that every host computes the same
      * hash. */
     struct hf_machine machine = {.name = ""};
-    struct hf_key_words words = {
+    struct hf_key_placeholders words = {
         .command_path =
             is_bare || options->line ? command[0] : context->program,
         .user = user,
@@ -89,7 +89,7 @@ enum hf_err job_key(const struct lockrun_options *options,
     };
 
     if (options->key) {
-        memcpy(key, options->whole_key, HF_KEY_SIZE);
+        memcpy(key, options->full_key, HF_KEY_SIZE);
         return HF_ERR_OK;
     }
     snprintf(user, sizeof(user), "%u", (unsigned int)context->uid);

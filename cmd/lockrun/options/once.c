@@ -25,7 +25,7 @@ static const char *option_for_many_runs(const struct lockrun_options *options,
     if (options->mode == HF_SHARED)
         return "--shared";
     if (options->slots.is_given || rules->slots ||
-        hf_key_slot(options->whole_key))
+        hf_key_slot(options->full_key))
         return "--slots";
     return options->restarts ? "--restart" : NULL;
 }

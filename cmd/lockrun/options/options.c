@@ -181,8 +181,7 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
             "used with --nested=join, --leftover=wait or --leftover=leave");
     if (strlen(options->class_name) >= HF_CLASS_NAME_SIZE)
         return refuse(error, "--class: the name is too long");
-    if (options->key &&
-        hf_key_complete(options->key, options->whole_key, error))
+    if (options->key && hf_key_complete(options->key, options->full_key, error))
         return error->code;
     if (read_job_name(options, error))
         return error->code;

@@ -68,7 +68,7 @@ struct lockrun_options {
     char **command;         /* the command to run, NULL-terminated */
     char *shell_command[4]; /* the storage for `command` with -c */
     /* The value of --key, completed to a full key; "" without --key. */
-    char whole_key[HF_KEY_SIZE];
+    char full_key[HF_KEY_SIZE];
     /* The line of -c is named as in a crontab; see job_key.h. */
     bool is_cron_line;
     char job_name[JOB_NAME_SIZE]; /* from its "# job:", or "" */

@@ -63,7 +63,8 @@ static void add_number(struct hf_buf *text, const char *name, uint64_t value)
     (void)hf_buf_add(text, "", 1);
 }
 
-static void add_hold(struct hf_buf *text, const struct environment_words *words)
+static void add_hold(struct hf_buf *text,
+                     const struct environment_values *words)
 {
     add_number(text, "LOCK_TOKEN", words->token);
     add_text(text, "LOCK_SESSION", words->session);
@@ -123,7 +124,7 @@ static void add_event(struct hf_buf *text,
 
 enum hf_err environment_make(struct environment *environment,
                              char *const *given,
-                             const struct environment_words *words,
+                             const struct environment_values *words,
                              struct hf_error *error)
 {
     struct hf_buf *text = &environment->text;

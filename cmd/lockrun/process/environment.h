@@ -40,7 +40,7 @@ struct environment_event {
 };
 
 /* The values of the LOCK_* variables. */
-struct environment_words {
+struct environment_values {
     /* The fencing token, or 0 if no key is held. With 0, only `key`,
      * `class_name` and `event` are used. */
     uint64_t token;
@@ -75,7 +75,7 @@ struct environment {
  */
 enum hf_err environment_make(struct environment *environment,
                              char *const *given,
-                             const struct environment_words *words,
+                             const struct environment_values *words,
                              struct hf_error *error);
 /* Frees what environment_make has allocated. */
 void environment_clear(struct environment *environment);

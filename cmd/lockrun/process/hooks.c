@@ -25,7 +25,7 @@ static const struct {
 /* Starts the shell command `line` as the hook `kind`. Prints a message if the
  * hook cannot be started. Does nothing if `line` is NULL. */
 static void start_hook(struct hooks *hooks, enum hook_kind kind,
-                       const char *line, struct environment_words *words,
+                       const char *line, struct environment_values *words,
                        struct environment_event *event)
 {
     struct environment environment;
@@ -55,7 +55,7 @@ static void start_hook(struct hooks *hooks, enum hook_kind kind,
 void hooks_busy(struct hooks *hooks, const struct hf_hold_info *holder,
                 const char *reason, int status)
 {
-    struct environment_words words = {.token = 0};
+    struct environment_values words = {.token = 0};
     struct environment_event event = {
         .reason = reason, .status = status, .holder = holder};
     struct hf_utc_text since = {""};
@@ -66,7 +66,7 @@ void hooks_busy(struct hooks *hooks, const struct hf_hold_info *holder,
     start_hook(hooks, HOOK_BUSY, hooks->options->on_busy, &words, &event);
 }
 
-pid_t hooks_doubt(struct hooks *hooks, struct environment_words *words,
+pid_t hooks_doubt(struct hooks *hooks, struct environment_values *words,
                   const char *reason)
 {
     struct environment_event event = {
@@ -84,7 +84,7 @@ pid_t hooks_doubt(struct hooks *hooks, struct environment_words *words,
 
 void hooks_failure(struct hooks *hooks, struct environment_event *event)
 {
-    struct environment_words words = {.token = 0};
+    struct environment_values words = {.token = 0};
 
     if (!hooks->options->on_failure)
         return;

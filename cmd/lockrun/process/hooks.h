@@ -38,7 +38,7 @@ void hooks_busy(struct hooks *hooks, const struct hf_hold_info *holder,
 /* Starts --on-doubt, when the lease could not be renewed. Does nothing while
  * the previous --on-doubt is still running. `words` describes the hold.
  * Returns the pid of the new process, or 0 if none was started. */
-pid_t hooks_doubt(struct hooks *hooks, struct environment_words *words,
+pid_t hooks_doubt(struct hooks *hooks, struct environment_values *words,
                   const char *reason);
 /* Starts the hook of --on-failure for `event`, whose name it sets. */
 void hooks_failure(struct hooks *hooks, struct environment_event *event);

@@ -541,11 +541,11 @@ void job_tick(struct job *job, struct hf_time now)
  */
 static bool is_still_stopped(struct job *job)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     sigset_t pending;
 
     if (tree_can_walk(&job->tree) && !proc_is_stopping(job->pid) &&
-        (!hf_proc_about(job->pid, &about) || about.state != 'T'))
+        (!hf_proc_status(job->pid, &about) || about.state != 'T'))
         return false;
     sigpending(&pending);
     return !sigismember(&pending, SIGCONT);

@@ -13,11 +13,11 @@ enum { NAMED_MAX = 5, NAMES_BYTES = 1024 };
 static void name_process(struct tree *tree, pid_t pid, bool with_wait_channel,
                          struct hf_buf *to)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     char channel[64];
 
     (void)hf_buf_printf(to, "pid %d", (int)pid);
-    if (!tree_can_walk(tree) || !hf_proc_about(pid, &about))
+    if (!tree_can_walk(tree) || !hf_proc_status(pid, &about))
         return;
     (void)hf_buf_printf(to, " (%s", about.name);
     if (with_wait_channel) {
@@ -99,7 +99,7 @@ void job_event_ended(const struct job *job)
 
 static void event_leftovers(struct job *job, const struct pids *living)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
     struct event event;
 
     if (!event_begin(&event, job->say->events, EVENT_LEFTOVERS))
@@ -111,7 +111,7 @@ static void event_leftovers(struct job *job, const struct pids *living)
         bool is_known =
             tree_can_walk(&job->tree) && !proc_is_hidden(living->list[i]);
 
-        if (is_known && !hf_proc_about(living->list[i], &about))
+        if (is_known && !hf_proc_status(living->list[i], &about))
             continue;
         hf_json_object(&event.json, NULL);
         hf_json_i64(&event.json, "pid", living->list[i]);

@@ -163,7 +163,7 @@ static void warn_of_other_user(const struct run *run)
 
 static int start_job(struct run *run)
 {
-    const struct environment_words words = {
+    const struct environment_values words = {
         .token =
             fsm_is_unlocked(&run->fsm) ? 0 : hf_session_token(run->fsm.session),
         .key = run->fsm.key,
@@ -306,7 +306,7 @@ void run_kill_job(struct run *run)
 void run_report_doubt(struct run *run)
 {
     const char *why = hf_session_error(run->fsm.session)->text;
-    struct environment_words words = {
+    struct environment_values words = {
         .token = hf_session_token(run->fsm.session),
         .session = hf_session_id(run->fsm.session),
         .is_shared = run->options->mode == HF_SHARED,

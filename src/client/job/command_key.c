@@ -68,10 +68,10 @@ enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
     struct utsname here = {.nodename = ""};
     struct hf_machine machine = {.name = ""};
     char user[16];
-    struct hf_key_words words = {.command_path = path,
-                                 .host = here.nodename,
-                                 .machine = machine.name,
-                                 .user = user};
+    struct hf_key_placeholders words = {.command_path = path,
+                                        .host = here.nodename,
+                                        .machine = machine.name,
+                                        .user = user};
     enum hf_err err = HF_ERR_OK;
 
     if (transport && hf_supports(transport, HF_FEATURE_CLASSES))

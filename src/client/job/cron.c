@@ -21,10 +21,10 @@ enum { MINUTES_PER_DAY = 24 * 60, ZONE_DAYS = 400, SHELLS_MAX = 4 };
 
 bool hf_cron_is_parent(bool if_hidden)
 {
-    struct hf_proc_about about = {.parent = getppid()};
+    struct hf_proc_status about = {.parent = getppid()};
 
     for (int i = 0; i <= SHELLS_MAX && about.parent; i++) {
-        if (!hf_proc_about(about.parent, &about))
+        if (!hf_proc_status(about.parent, &about))
             return if_hidden;
         if (hf_word_index("ash bash dash ksh sh zsh", " ", about.name) < 0)
             return hf_word_index("cron crond", " ", about.name) >= 0;

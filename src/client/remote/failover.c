@@ -23,11 +23,11 @@ static void drop_call(struct hf_failover *failover, size_t slot)
 
     if (call->conn) {
         if (call->is_sent && call->request != &probe)
-            failover->stray_copies++;
+            failover->unanswered_copies++;
         failover->http->ops->cancel(failover->http, call);
     }
     if (call->was_resent && call->request != &probe)
-        failover->stray_copies++;
+        failover->unanswered_copies++;
     call->was_resent = false;
     hf_buf_clear(&call->answer);
 }
@@ -207,7 +207,7 @@ static bool handle_finished_call(struct hf_failover *failover, size_t slot,
         return true;
     }
     if (outcome == PERHAPS_DONE && !failover->is_probing)
-        failover->stray_copies++;
+        failover->unanswered_copies++;
     /* Do not replace an earlier refusal with a connection error. An overloaded
      * arbiter may also drop connections, and must not then look unreachable. */
     if (call->status || !is_refusal(cause))
@@ -271,7 +271,7 @@ void hf_failover_reject(struct hf_failover *failover,
         (void)hf_error_set(&failover->causes[address], why->code, "%s: %s",
                            failover->http->addresses[address], why->text);
     failover->answer = NULL;
-    failover->stray_copies++;
+    failover->unanswered_copies++;
     failover->http->reconnects[address] = true;
     hf_retry_failed(&failover->retry, slot, hf_duration_ms(0), now);
 }

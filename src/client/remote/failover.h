@@ -42,7 +42,7 @@ struct hf_failover {
     /* The number of attempts that were sent without a definite result, and so
      * may still take effect. hf_failover_clear adds the attempts that it
      * cancels. The count is never reset. */
-    unsigned int stray_copies;
+    unsigned int unanswered_copies;
     /* An at_most_once request has failed, but may have been carried out. */
     bool is_unsettled;
     bool is_timed_out; /* the timeout in `plan` has passed */

@@ -403,7 +403,7 @@ static void withdraw_late_copies(struct remote *remote, struct flight *flight)
     const struct hf_request *request = flight->request;
 
     hf_failover_clear(&flight->failover);
-    if (!flight->failover.stray_copies)
+    if (!flight->failover.unanswered_copies)
         return;
     (void)send_for_grant(
         remote, flight, remote->http->endpoints.current, HF_REQUEST_WITHDRAW,
@@ -418,7 +418,7 @@ static void withdraw_unanswered(struct remote *remote, struct flight *flight)
     bool may_have_key;
 
     hf_failover_clear(&flight->failover);
-    may_have_key = flight->was_queued || flight->failover.stray_copies;
+    may_have_key = flight->was_queued || flight->failover.unanswered_copies;
     if (!may_have_key || flight->request->sender_withdraws)
         return;
     cancel_acquire(remote, flight);
@@ -555,7 +555,7 @@ static void advance_flight(struct remote *remote, struct flight *flight,
         withdraw_unanswered(remote, flight);
     if (request->answer == HF_ANSWER_NOT_HELD) {
         hf_failover_clear(&flight->failover);
-        request->unsettled = flight->failover.stray_copies > 0;
+        request->unsettled = flight->failover.unanswered_copies > 0;
     }
     remember_answer(remote, request);
     flight_free(remote, flight);

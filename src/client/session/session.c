@@ -745,7 +745,7 @@ static void init_job_request(struct hf_session *session,
 {
     cancel_request(session, &session->job, &session->job_in_flight, now, wall);
     init_request(session, &session->job, HF_REQUEST_JOB);
-    session->job.in.job.phase = phase;
+    session->job.in.process.phase = phase;
 }
 
 enum hf_err hf_session_job(struct hf_session *session,
@@ -753,7 +753,7 @@ enum hf_err hf_session_job(struct hf_session *session,
                            struct hf_time now, struct hf_wall wall)
 {
     init_job_request(session, phase, now, wall);
-    session->job.in.job.cgroup = cgroup;
+    session->job.in.process.cgroup = cgroup;
     return submit_job_phase(session, now, wall);
 }
 
@@ -761,7 +761,7 @@ enum hf_err hf_session_left(struct hf_session *session, int status,
                             struct hf_time now, struct hf_wall wall)
 {
     init_job_request(session, HF_PHASE_LEFT, now, wall);
-    session->job.in.job.left = (struct hf_lease_left){
+    session->job.in.process.left = (struct hf_lease_left){
         .wall_ms = wall.ns / 1000000,
         .status = status,
     };

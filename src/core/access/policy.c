@@ -536,12 +536,12 @@ bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
     /* Compare the identity as well as the person, because the person may have
      * been renamed since the force-release was requested. */
     else if (request->kind == HF_REQUEST_APPROVE &&
-             (strcmp(request->caller.person, force->words.asked_by) == 0 ||
+             (strcmp(request->caller.person, force->approval.asked_by) == 0 ||
               strcmp(request->caller.identity, force->asked_as) == 0))
         hf_op_fail(op, HF_ERR_DENIED,
                    "you are %s, who asked for this as %s; another person must "
                    "approve it",
-                   force->words.asked_by, force->asked_as);
+                   force->approval.asked_by, force->asked_as);
     else
         return true;
     return false;

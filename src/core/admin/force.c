@@ -12,12 +12,12 @@
 
 static const struct hf_field fields[] = {
     MEMBER("version", hold.who.version, U32, ALWAYS),
-    MEMBER("id", words.id, TEXT, ALWAYS),
-    MEMBER("reason", words.reason, TEXT, ALWAYS),
-    MEMBER("asked_by", words.asked_by, TEXT, ALWAYS),
+    MEMBER("id", approval.id, TEXT, ALWAYS),
+    MEMBER("reason", approval.reason, TEXT, ALWAYS),
+    MEMBER("asked_by", approval.asked_by, TEXT, ALWAYS),
     MEMBER("asked_as", asked_as, TEXT, ALWAYS),
     MEMBER("asked_wall_ms", asked_wall_ms, I64, ALWAYS),
-    MEMBER("approved_by", words.approved_by, TEXT, OPTIONAL),
+    MEMBER("approved_by", approval.approved_by, TEXT, OPTIONAL),
     MEMBER("approved_as", approved_as, TEXT, OPTIONAL),
     MEMBER("approved_wall_ms", approved_wall_ms, I64, OPTIONAL),
     MEMBER("fenced", fenced, BOOL, OPTIONAL),

@@ -40,7 +40,7 @@ static void set_record_paths(struct hf_op *op, const char *id)
 
 static void read_records(struct hf_op *op)
 {
-    struct hf_forcing *forcing = &op->u.force;
+    struct hf_force_state *forcing = &op->u.force;
 
     if (!hf_seal_require_open(op))
         return;
@@ -170,7 +170,7 @@ static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
  */
 static bool begin_write(struct hf_op *op)
 {
-    struct hf_forcing *forcing = &op->u.force;
+    struct hf_force_state *forcing = &op->u.force;
     const struct hf_hold_info *hold = &forcing->record.hold;
 
     if (hf_force_encode(&forcing->record, &forcing->value)) {
@@ -215,13 +215,13 @@ static void put_request(struct hf_op *op)
  */
 static void handle_lease(struct hf_op *op)
 {
-    struct hf_forcing *forcing = &op->u.force;
+    struct hf_force_state *forcing = &op->u.force;
 
     forcing->lease = op->txn.send.store.lease;
-    snprintf(forcing->record.words.id, HF_FORCE_ID_SIZE, "%08" PRIx32,
+    snprintf(forcing->record.approval.id, HF_FORCE_ID_SIZE, "%08" PRIx32,
              (uint32_t)hf_siphash(op->core->options.session_key_at,
                                   &forcing->lease, sizeof(forcing->lease)));
-    set_record_paths(op, forcing->record.words.id);
+    set_record_paths(op, forcing->record.approval.id);
     put_request(op);
 }
 
@@ -242,8 +242,8 @@ static void ask(struct hf_op *op)
     force->fenced = hf_policy_is_fenced(op, force->hold.who.class_name);
     force->asked_wall_ms = op->core->wall.ns / 1000000;
     force->remaining_ms = HF_FORCE_OPEN_MS;
-    memcpy(force->words.reason, request->in.force.reason, HF_NOTE_SIZE);
-    snprintf(force->words.asked_by, HF_PERSON_SIZE, "%s",
+    memcpy(force->approval.reason, request->in.force.reason, HF_NOTE_SIZE);
+    snprintf(force->approval.asked_by, HF_PERSON_SIZE, "%s",
              request->caller.person);
     snprintf(force->asked_as, HF_IDENTITY_SIZE, "%s", request->caller.identity);
     if (request->in.force.dry_run) {
@@ -287,7 +287,7 @@ static void approved_before(struct hf_op *op)
     else
         hf_op_fail(op, HF_ERR_NOT_HELD,
                    "%s has approved this request already: nothing was changed",
-                   force->words.approved_by);
+                   force->approval.approved_by);
 }
 
 /*
@@ -299,7 +299,7 @@ static void approved_before(struct hf_op *op)
  */
 static void carry_out(struct hf_op *op, uint64_t request_revision)
 {
-    struct hf_forcing *forcing = &op->u.force;
+    struct hf_force_state *forcing = &op->u.force;
     const struct hf_hold_info *hold = &forcing->record.hold;
 
     if (!begin_write(op))
@@ -362,7 +362,7 @@ static void approve(struct hf_op *op)
         return;
     }
     force->approved_wall_ms = op->core->wall.ns / 1000000;
-    snprintf(force->words.approved_by, HF_PERSON_SIZE, "%s",
+    snprintf(force->approval.approved_by, HF_PERSON_SIZE, "%s",
              request->caller.person);
     snprintf(force->approved_as, HF_IDENTITY_SIZE, "%s",
              request->caller.identity);
@@ -373,7 +373,7 @@ static void approve(struct hf_op *op)
 
 static void try_again(struct hf_op *op, const struct hf_store_request *store)
 {
-    struct hf_forcing *forcing = &op->u.force;
+    struct hf_force_state *forcing = &op->u.force;
 
     if (store->outcome == HF_OUTCOME_UNKNOWN && op->state == WRITE)
         forcing->unsure = true;
@@ -410,7 +410,7 @@ static void force_answer(struct hf_op *op, struct hf_send *send)
 
 const struct hf_op_kind hf_op_force = {
     .name = "FORCE",
-    .size = sizeof(struct hf_forcing),
+    .size = sizeof(struct hf_force_state),
     .start = force_start,
     .answer = force_answer,
     .gone = hf_op_end,
@@ -418,7 +418,7 @@ const struct hf_op_kind hf_op_force = {
 
 const struct hf_op_kind hf_op_approve = {
     .name = "APPROVE",
-    .size = sizeof(struct hf_forcing),
+    .size = sizeof(struct hf_force_state),
     .start = force_start,
     .answer = force_answer,
     .gone = hf_op_end,
@@ -428,7 +428,7 @@ const struct hf_op_kind hf_op_approve = {
 
 static void list_start(struct hf_op *op)
 {
-    struct hf_forcing *forcing = &op->u.force;
+    struct hf_force_state *forcing = &op->u.force;
 
     hf_path_of(forcing->event, "event/force", op->request->key);
     hf_path_of(forcing->request, "request", op->request->key);
@@ -467,9 +467,9 @@ static enum hf_err add_to_answer(struct hf_op *op,
             return error->code;
         if (!hf_policy_shows(op, force->hold.key))
             continue;
-        if (!force->words.approved_by[0])
+        if (!force->approval.approved_by[0])
             force->remaining_ms = remaining_ms(op, force);
-        if (force->words.approved_by[0] || force->remaining_ms > 0)
+        if (force->approval.approved_by[0] || force->remaining_ms > 0)
             request->out.forces.count++;
     }
     return HF_ERR_OK;
@@ -494,7 +494,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
 
 const struct hf_op_kind hf_op_force_list = {
     .name = "FORCE_LIST",
-    .size = sizeof(struct hf_forcing),
+    .size = sizeof(struct hf_force_state),
     .start = list_start,
     .answer = list_answer,
     .gone = hf_op_end,

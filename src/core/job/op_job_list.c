@@ -48,7 +48,7 @@ static void start(struct hf_op *op)
                    "the states of jobs are " HF_JOB_ALL_STATES);
         return;
     }
-    if ((op->request->whole && !hf_policy_allows_read(op)) ||
+    if ((op->request->exact_key && !hf_policy_allows_read(op)) ||
         !hf_seal_require_known(op))
         return;
     op->request->out.jobs.is_sealed =
@@ -63,9 +63,9 @@ static void start(struct hf_op *op)
 static bool matches(const struct hf_op *op, const struct hf_job_entry *entry)
 {
     const struct hf_request *request = op->request;
-    const struct hf_jobs_in *in = &request->in.jobs;
+    const struct hf_job_query *in = &request->in.jobs;
 
-    if (request->whole && !hf_key_matches(entry->key, request->key, true))
+    if (request->exact_key && !hf_key_matches(entry->key, request->key, true))
         return false;
     if (in->host[0] && hf_word_index(entry->hosts, "\n", in->host) < 0)
         return false;
@@ -125,7 +125,7 @@ static struct hf_job_situation situation_of(const struct hf_op *op,
     return situation;
 }
 
-static bool has_recovered(const struct hf_jobs_in *in,
+static bool has_recovered(const struct hf_job_query *in,
                           const struct hf_job_entry *entry)
 {
     return in->recovered_since_ms &&
@@ -136,7 +136,7 @@ static bool has_recovered(const struct hf_jobs_in *in,
  * Returns false if out of memory. */
 static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
 {
-    const struct hf_jobs_in *in = &op->request->in.jobs;
+    const struct hf_job_query *in = &op->request->in.jobs;
     struct hf_jobs_out *out = &op->request->out.jobs;
     struct hf_job_situation situation;
     struct hf_job_status status;

@@ -330,8 +330,8 @@ static void refuse_revoked(struct hf_op *op)
     else
         hf_op_fail(op, HF_ERR_LOST,
                    "the lock on %s was revoked by %s and %s: %s",
-                   force.hold.key, force.words.asked_by,
-                   force.words.approved_by, force.words.reason);
+                   force.hold.key, force.approval.asked_by,
+                   force.approval.approved_by, force.approval.reason);
 }
 
 /*

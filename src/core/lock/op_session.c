@@ -212,7 +212,7 @@ const struct hf_op_kind hf_op_session_close = {
 
 static void job_phase_start(struct hf_op *op)
 {
-    const struct hf_job_in *job = &op->request->in.job;
+    const struct hf_process_report *job = &op->request->in.process;
     struct hf_store_request *store = hf_op_lease_request(
         op, HF_STORE_LEASE_PHASE, op->request->session.lease);
 

@@ -351,7 +351,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
 
 const struct hf_op_kind hf_op_list = {
     .name = "LIST",
-    .size = sizeof(struct hf_listing),
+    .size = sizeof(struct hf_list_state),
     .start = list_start,
     .timer = read_page,
     .answer = list_answer,
@@ -360,7 +360,7 @@ const struct hf_op_kind hf_op_list = {
 
 const struct hf_op_kind hf_op_show = {
     .name = "SHOW",
-    .size = sizeof(struct hf_listing),
+    .size = sizeof(struct hf_list_state),
     .start = show_start,
     .answer = list_answer,
     .gone = hf_op_end,

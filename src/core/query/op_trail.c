@@ -53,7 +53,7 @@ static void trail_start(struct hf_op *op)
         return;
     remove_hidden(op, &request->out.trail);
     request->out.trail.hides =
-        !request->whole && !hf_policy_shows_all(op, request->key);
+        !request->exact_key && !hf_policy_shows_all(op, request->key);
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 

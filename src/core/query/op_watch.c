@@ -91,7 +91,7 @@ static void watch_on(struct hf_op *op, uint64_t after)
 
 static void watch_start(struct hf_op *op)
 {
-    if (!op->request->whole || hf_policy_has_valid_key(op))
+    if (!op->request->exact_key || hf_policy_has_valid_key(op))
         watch_on(op, op->request->in.watch.after);
 }
 
@@ -255,7 +255,7 @@ static bool is_result_for(const struct hf_hold_info *ran,
 static bool is_asked_for(const struct hf_request *request,
                          const struct hf_hold_info *info)
 {
-    if (request->whole)
+    if (request->exact_key)
         return strcmp(info->key, request->key) == 0;
     return strncmp(info->key, request->key, strlen(request->key)) == 0;
 }
@@ -393,8 +393,8 @@ static enum hf_err decode_force(struct seen *seen)
         return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
     seen->is_force = true;
     seen->info = force.hold;
-    seen->force = force.words;
-    if (!force.words.approved_by[0])
+    seen->force = force.approval;
+    if (!force.approval.approved_by[0])
         seen->force_kind = HF_EVENT_FORCE_ASKED;
     else if (force.fenced)
         seen->force_kind = HF_EVENT_FORCED;

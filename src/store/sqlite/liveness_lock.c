@@ -175,9 +175,9 @@ struct proc_search {
  */
 static void handle_search_error(struct proc_search *search, int errnum)
 {
-    struct hf_proc_about about;
+    struct hf_proc_status about;
 
-    if (errnum == EACCES && hf_proc_about((pid_t)search->pid, &about) &&
+    if (errnum == EACCES && hf_proc_status((pid_t)search->pid, &about) &&
         !strstr(about.name, "lockrun"))
         return;
     if (errnum && errnum != ENOENT && errnum != ESRCH)

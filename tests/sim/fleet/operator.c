@@ -774,7 +774,7 @@ static bool force(const char *key, uint64_t token)
     snprintf(approve.key, sizeof(approve.key), "%s", key);
     if (call_as(&fleet.alice, &ask) && ask.out.forces.count) {
         snprintf(approve.in.force.id, sizeof(approve.in.force.id), "%s",
-                 ask.out.forces.items->words.id);
+                 ask.out.forces.items->approval.id);
         snprintf(approve.in.force.digits, sizeof(approve.in.force.digits),
                  "%06u", (unsigned)(token % 1000000));
         is_settled = call_as(&fleet.bob, &approve);

@@ -114,9 +114,9 @@ static bool has_saved_rules(const struct process *process)
 static void choose_key(struct process *process)
 {
     struct run *run = process->run;
-    const struct hf_key_words words = {.command_path = run->line->key,
-                                       .user = "0",
-                                       .host = process->machine->name};
+    const struct hf_key_placeholders words = {.command_path = run->line->key,
+                                              .user = "0",
+                                              .host = process->machine->name};
 
     if (run->line->plan->class == CLASS_NAMED)
         hf_assert(

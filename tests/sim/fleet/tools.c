@@ -193,10 +193,10 @@ enum hf_err operand_key(struct lockctl *ctl, const char *operand,
 }
 
 enum hf_err operand_keys(struct lockctl *ctl, const char *operand,
-                         char key[HF_KEY_SIZE], bool *is_whole,
+                         char key[HF_KEY_SIZE], bool *is_exact_key,
                          struct hf_error *error)
 {
-    *is_whole = true;
+    *is_exact_key = true;
     return operand_key(ctl, operand, key, error);
 }
 
@@ -314,7 +314,7 @@ enum hf_who_answer tools_who(struct tool_place place, const char *key,
     struct hf_source source = {.spans = spans,
                                .sys = &machine->sys,
                                .transport = open_blocking(place),
-                               .is_whole = true,
+                               .is_exact_key = true,
                                .now_ms = machine_wall(machine).ns / MS,
                                .window = &spans->window,
                                .needs_certainty = true};
@@ -335,7 +335,7 @@ void tools_last_runs(struct tool_place place, const char *key,
     const struct machine *machine = place.host->machine;
 
     *request = (struct hf_request){
-        .kind = HF_REQUEST_TRAIL, .whole = true, .in.trail.last = 5};
+        .kind = HF_REQUEST_TRAIL, .exact_key = true, .in.trail.last = 5};
     snprintf(request->key, sizeof(request->key), "%s", key);
     submit(transport, request, machine_steady(machine), machine_wall(machine));
     close_blocking(transport);

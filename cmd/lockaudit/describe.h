@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Describes spans (audit/spans.h) in words. */
-#ifndef LOCKAUDIT_WORDS_H
-#define LOCKAUDIT_WORDS_H
+#ifndef LOCKAUDIT_DESCRIBE_H
+#define LOCKAUDIT_DESCRIBE_H
 
 #include "audit/spans.h"
 #include "cli/phrase.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Describes holds, waits, and gaps in the history (together called spans) in
  * words; see words.h. */
-#include "cmd/lockaudit/words.h"
+#include "cmd/lockaudit/describe.h"
 
 #include <inttypes.h>
 #include <string.h>
