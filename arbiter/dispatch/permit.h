@@ -2,7 +2,7 @@
 /*
  * Authorization: identifies the sender of a request, and checks that it may
  * send this kind of request. The access rules of the lock class that the
- * request names are checked later, in src/core/access/policy.c.
+ * request names are checked later, in src/core/access/access.c.
  */
 #ifndef ARBITER_DISPATCH_PERMIT_H
 #define ARBITER_DISPATCH_PERMIT_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Announces a new policy before it is written; see announce.h. The announcement
- * is a "stamp", which lists the changed classes and stops grants by their old
+ * is a "barrier", which lists the changed classes and stops grants by their old
  * rules. It is written into the epoch record of each cluster, because every
  * grant is conditional on that record.
  *
@@ -22,10 +22,10 @@
 
 /* The phases of an announcement, in order. CHECK_FIRST and CHECK both look for
  * locks in the classes whose keys would change. Only CHECK is reliable, because
- * it runs after the stamp has stopped new grants in those classes. CHECK_FIRST
- * runs before the stamp, so that grants are not stopped for a "policy apply"
- * that would be refused anyway. */
-enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
+ * it runs after the barrier has stopped new grants in those classes.
+ * CHECK_FIRST runs before the barrier, so that grants are not stopped for a
+ * "policy apply" that would be refused anyway. */
+enum phase { CHECK_FIRST, BARRIER, CHECK, OVER };
 /*
  * The kinds of records that are scanned, in order. A client's records change in
  * the same order: a waiter becomes a holder. So
@@ -36,12 +36,12 @@ enum { WAITS, HOLDS, SHARES, AREAS };
 struct announcement {
     const struct arbiter_context *context;
     const struct shard_list *shards;
-    struct hf_stamp stamp;
+    struct hf_policy_barrier barrier;
     const struct policy_document *old_policy;
     const struct policy_document *new_policy;
     bool needs_check; /* some class must have no locks */
     bool is_dry;
-    bool has_stamped;
+    bool has_barrier;
 
     enum phase phase;
     size_t shard;
@@ -75,8 +75,8 @@ static bool has_work(const struct announcement *announcement)
         return announcement->needs_check;
     if (announcement->is_dry)
         return false;
-    return announcement->phase == STAMP ? announcement->stamp.classes != 0
-                                        : announcement->needs_check;
+    return announcement->phase == BARRIER ? announcement->barrier.classes != 0
+                                          : announcement->needs_check;
 }
 
 static void skip_idle_phases(struct announcement *announcement)
@@ -105,8 +105,8 @@ static void read_epoch(struct announcement *announcement)
     send_txn(announcement);
 }
 
-static enum hf_err write_stamp(struct announcement *announcement,
-                               struct hf_error *error)
+static enum hf_err write_barrier(struct announcement *announcement,
+                                 struct hf_error *error)
 {
     struct hf_txn *txn = &announcement->txn;
     const struct hf_record *found = hf_txn_record(txn, 0);
@@ -116,14 +116,15 @@ static enum hf_err write_stamp(struct announcement *announcement,
 
     if (!found) {
         /* This cluster has no epoch record, so it grants nothing and needs no
-         * stamp. */
+         * barrier. */
         next_shard(announcement);
         return HF_ERR_OK;
     }
     if (hf_record_decode_epoch(found->value, &record, error))
         return error->code;
     revision = found->changed;
-    record.stamp = hf_stamp_merge(&record.stamp, &announcement->stamp);
+    record.barrier =
+        hf_policy_barrier_merge(&record.barrier, &announcement->barrier);
     if (hf_record_encode_epoch(&record, &announcement->value))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     hf_txn_begin(txn);
@@ -132,7 +133,7 @@ static enum hf_err write_stamp(struct announcement *announcement,
     hf_txn_if_unchanged(txn, EPOCH_PATH, revision);
     hf_txn_put(txn, HF_THEN, EPOCH_PATH, announcement->value.text,
                announcement->value.size, 0);
-    announcement->is_writing = announcement->has_stamped = true;
+    announcement->is_writing = announcement->has_barrier = true;
     send_txn(announcement);
     return HF_ERR_OK;
 }
@@ -206,7 +207,7 @@ static enum hf_err check_page(struct announcement *announcement,
 
 /* ---- steps --------------------------------------------------------------- */
 
-/* Handle the store's answer. If our write of the stamp has failed because
+/* Handle the store's answer. If our write of the barrier has failed because
  * another writer changed the epoch record first, the announcement stays in its
  * phase, and the next step tries again. */
 static enum hf_err handle_answer(struct announcement *announcement,
@@ -223,10 +224,10 @@ static enum hf_err handle_answer(struct announcement *announcement,
     }
     if (answer->outcome == HF_OUTCOME_REFUSED || !announcement->txn.branch.held)
         return HF_ERR_OK;
-    if (announcement->phase != STAMP)
+    if (announcement->phase != BARRIER)
         return check_page(announcement, error);
     if (!announcement->is_writing)
-        return write_stamp(announcement, error);
+        return write_barrier(announcement, error);
     next_shard(announcement);
     return HF_ERR_OK;
 }
@@ -241,20 +242,20 @@ bool announcement_step(struct announcement *announcement,
         return true;
     if (announcement->is_sent)
         return false;
-    if (announcement->phase == STAMP)
+    if (announcement->phase == BARRIER)
         read_epoch(announcement);
     else if (announcement->phase != OVER)
         read_page(announcement);
     return announcement->phase == OVER;
 }
 
-bool announcement_has_stamped(const struct announcement *announcement)
+bool announcement_has_barrier(const struct announcement *announcement)
 {
-    return announcement->has_stamped;
+    return announcement->has_barrier;
 }
 
-/* Compare the two policies. Add every changed class to the stamp. Returns false
- * if out of memory. */
+/* Compare the two policies. Add every changed class to the barrier. Returns
+ * false if out of memory. */
 static bool compare_classes(struct announcement *announcement,
                             const struct policy_document *before,
                             const struct policy_document *after)
@@ -264,7 +265,8 @@ static bool compare_classes(struct announcement *announcement,
 
     for (size_t i = 0; i < changes.count; i++) {
         if (strcmp(changes.items[i].kind, "class") == 0)
-            announcement->stamp.classes |= hf_stamp_bit(changes.items[i].name);
+            announcement->barrier.classes |=
+                hf_policy_barrier_bit(changes.items[i].name);
     }
     free(changes.items);
     return is_complete;
@@ -296,8 +298,8 @@ struct announcement *announcement_new(const struct arbiter_context *context,
     announcement->context = context;
     announcement->shards = shards;
     announcement->is_dry = is_dry;
-    announcement->stamp =
-        (struct hf_stamp){.at_ms = after->at_ms, .before_ms = before->at_ms};
+    announcement->barrier = (struct hf_policy_barrier){
+        .at_ms = after->at_ms, .before_ms = before->at_ms};
     announcement->old_policy = before;
     announcement->new_policy = after;
     announcement->needs_check = announcement_needs_check(before, after);

@@ -3,10 +3,10 @@
  * The steps that "lockctl policy apply" takes before it writes a policy whose
  * classes have changed:
  *
- * 1. It writes a "stamp", which lists the changed classes, into the epoch
- *    record of every cluster (core/epoch/stamp.h). Every grant is conditional
- * on that record, so from then on no arbiter grants a key by the old rules of
- * those classes.
+ * 1. It writes a "barrier", which lists the changed classes, into the epoch
+ *    record of every cluster (core/epoch/policy_barrier.h). Every grant is
+ * conditional on that record, so from then on no arbiter grants a key by the
+ * old rules of those classes.
  * 2. If a class will derive the lock key of a job differently, it checks that
  *    the class is not in use. The same job could otherwise run twice, under the
  *    old key and the new key. It makes the same check if a class is removed.
@@ -27,7 +27,7 @@ bool announcement_needs_check(const struct policy_document *before,
                               const struct policy_document *after);
 
 /* Create an announcement of the change from `before` to `after`. All arguments
- * must outlive it. With `is_dry` it only checks, and writes no stamp. Returns
+ * must outlive it. With `is_dry` it only checks, and writes no barrier. Returns
  * NULL if out of memory. */
 struct announcement *announcement_new(const struct arbiter_context *context,
                                       const struct shard_list *shards,
@@ -46,7 +46,7 @@ void announcement_free(struct announcement *announcement);
  */
 bool announcement_step(struct announcement *announcement,
                        struct hf_error *error);
-/* Has a stamp been sent to any cluster, so that it may have been written? */
-bool announcement_has_stamped(const struct announcement *announcement);
+/* Has a barrier been sent to any cluster, so that it may have been written? */
+bool announcement_has_barrier(const struct announcement *announcement);
 
 #endif

@@ -8,8 +8,8 @@
  *
  * A "round" is one cycle of reading the policy from the store and, if
  * necessary, writing it. Before "lockctl policy apply" writes changed classes,
- * it announces them with a "stamp" in each cluster, which stops grants in those
- * classes until the new policy is written (announce.h). See policy.h, and
+ * it announces them with a "barrier" in each cluster, which stops grants in
+ * those classes until the new policy is written (announce.h). See policy.h, and
  * docs/internals/policy.md for the steps of a round.
  */
 #include "arbiter/policy/policy.h"
@@ -36,9 +36,9 @@
  * admission.c, because a request that has been queued for QUEUE_LIMIT is
  * refused. */
 #define AWAIT_LIMIT hf_duration_ms(4000)
-/* If a "policy apply" has written its stamp, but after this time has still not
- * written its policy, we assume that its arbiter has died. */
-#define STAMP_LIMIT hf_duration_ms(20000)
+/* If a "policy apply" has written its barrier, but after this time has still
+ * not written its policy, we assume that its arbiter has died. */
+#define BARRIER_LIMIT hf_duration_ms(20000)
 
 enum { POLICY_PATH_SIZE = 32 };
 /* A value of head_hash that makes the next round read everything. */
@@ -107,8 +107,8 @@ struct policy {
     struct hf_buf text;
     struct hf_buf head;
 
-    /* A "policy apply" writes a stamp to announce a new policy (announce.h).
-     * These members are the timestamp of the newest stamp that we have seen,
+    /* A "policy apply" writes a barrier to announce a new policy (announce.h).
+     * These members are the timestamp of the newest barrier that we have seen,
      * and the time at which to stop waiting for the announced policy. */
     int64_t stamp_ms;
     struct hf_time stamp_expires;
@@ -777,16 +777,17 @@ static bool is_store_behind(const struct policy *policy)
 }
 
 /*
- * A "policy apply" has announced its change with a stamp (announce.h), which
+ * A "policy apply" has announced its change with a barrier (announce.h), which
  * blocks grants in the changed classes. But it has not written its policy
- * within STAMP_LIMIT. So write the current rules again, with a later time than
- * the stamp's, to let keys of these classes be granted again.
+ * within BARRIER_LIMIT. So write the current rules again, with a later time
+ * than the barrier's, to let keys of these classes be granted again.
  *
  * The "policy apply" may still be running, and may write its policy at the same
  * time. Both writes are a compare-and-swap on the head record, so only one of
  * them succeeds.
  */
-static enum hf_err overtake_stamp(struct policy *policy, struct hf_error *error)
+static enum hf_err overtake_barrier(struct policy *policy,
+                                    struct hf_error *error)
 {
     if (encode_document(policy, &policy->current, error) ||
         policy_document_decode(&policy->text, &policy->next, error))
@@ -797,7 +798,7 @@ static enum hf_err overtake_stamp(struct policy *policy, struct hf_error *error)
     return write_policy(policy, &policy->next, error);
 }
 
-static bool has_stale_stamp(const struct policy *policy)
+static bool has_stale_barrier(const struct policy *policy)
 {
     return policy->current.version &&
            policy->stamp_ms > policy->current.at_ms &&
@@ -822,7 +823,7 @@ static void continue_announcement(struct policy *policy)
 
     if (!announcement_step(policy->announcement, &error))
         return;
-    if (error.code && announcement_has_stamped(policy->announcement)) {
+    if (error.code && announcement_has_barrier(policy->announcement)) {
         policy->stamp_ms = MAX(policy->stamp_ms, policy->next.at_ms);
         policy->stamp_expires = policy->context->now;
         policy->is_round_wanted = true;
@@ -872,8 +873,8 @@ static enum hf_err decide_after_read(struct policy *policy,
             return error->code;
         return begin_announcement(policy, is_dry, error);
     }
-    if (!request && has_stale_stamp(policy))
-        return overtake_stamp(policy, error);
+    if (!request && has_stale_barrier(policy))
+        return overtake_barrier(policy, error);
     if (document == &policy->next || is_store_behind(policy)) {
         err = encode_document(policy, document, error);
         if (err)
@@ -1042,17 +1043,19 @@ static enum hf_err handle_answer(struct policy *policy, struct hf_error *error)
     return store_revocations(policy, error);
 }
 
-/* Check the shards for a new stamp. A stamp means that a new policy has been
- * written or is about to be, so we read the policy at once. */
-static void note_stamps(struct policy *policy)
+/* Check the shards for a new barrier. A barrier means that a new policy has
+ * been written or is about to be, so we read the policy at once. */
+static void note_barriers(struct policy *policy)
 {
     for (size_t i = 0; i < policy->shards->count; i++) {
-        int64_t at_ms = hf_service_stamp(policy->shards->at[i].service).at_ms;
+        int64_t at_ms =
+            hf_service_set_barrier(policy->shards->at[i].service).at_ms;
 
         if (at_ms <= policy->stamp_ms)
             continue;
         policy->stamp_ms = at_ms;
-        policy->stamp_expires = hf_time_add(policy->context->now, STAMP_LIMIT);
+        policy->stamp_expires =
+            hf_time_add(policy->context->now, BARRIER_LIMIT);
         policy->is_round_wanted |= at_ms > policy->current.at_ms;
     }
 }
@@ -1073,7 +1076,7 @@ struct hf_time policy_tick(struct policy *policy)
     struct hf_error error;
     struct hf_time due;
 
-    note_stamps(policy);
+    note_barriers(policy);
     if (policy->stage != POLICY_IDLE && policy->stage != POLICY_ANNOUNCE &&
         !hf_service_has_direct(policy_home(policy)->service) &&
         handle_answer(policy, &error))

@@ -74,7 +74,7 @@ struct hf_request_row {
         HF_PRIORITY_QUERY,
         HF_PRIORITIES
     } priority;
-    /* Which rules hf_policy_admits checks before the request starts. A request
+    /* Which rules hf_access_admits checks before the request starts. A request
      * whose effect is WRITES must not have HF_RULES_NO_CLASS or HF_RULES_CLASS.
      * A request with HF_RULES_OWN or HF_RULES_OPERATOR names no class. */
     enum hf_rules {
@@ -1043,7 +1043,7 @@ struct hf_job_query {
     /* The most jobs in the answer; 0 means HF_JOBS_PAGE. Not on the wire. */
     uint32_t limit;
     /* Set by an arbiter's own poll: how long the store has served without an
-     * outage; see core/cron/review.h. Not on the wire. */
+     * outage; see core/cron/cron_expiry.h. Not on the wire. */
     struct hf_duration served_for;
     /* Without an arbiter: the jobs of this machine's crontabs, of any number
      * and with their since_ms, or NULL. Not on the wire. */

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/access/quota.h"
 #include "core/admin/freeze.h"
 #include "core/epoch/seal.h"
@@ -351,7 +351,7 @@ void hf_op_reply(struct hf_op *op, enum hf_answer answer)
         return;
     request->answer = answer;
     if (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW)
-        hf_policy_mark_foreign(op, &request->out.records);
+        hf_access_mark_foreign(op, &request->out.records);
     request->op = NULL;
     op->request = NULL;
     hf_assert(op->core->reply_count < op->core->capacity);
@@ -422,7 +422,7 @@ void hf_op_start(struct hf_op *op)
 {
     if (op->is_unchecked && !op->request) {
         hf_op_end(op);
-    } else if (!op->is_unchecked || hf_policy_admits(op)) {
+    } else if (!op->is_unchecked || hf_access_admits(op)) {
         op->is_unchecked = false;
         op->kind->start(op);
     }

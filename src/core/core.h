@@ -24,7 +24,7 @@
 #include "base/err.h"
 #include "base/siphash.h"
 #include "base/time.h"
-#include "core/epoch/stamp.h"
+#include "core/epoch/policy_barrier.h"
 #include "store/store.h"
 
 struct hf_core;
@@ -69,7 +69,7 @@ struct hf_core_classes {
     size_t count;
     /* The next two members are set only in an arbiter. */
     /* The timestamp that identifies the version of the policy from which these
-     * classes come; see core/epoch/stamp.h. */
+     * classes come; see core/epoch/policy_barrier.h. */
     int64_t at_ms;
     /* The longest TTL that this policy or an earlier one has allowed. */
     int64_t ttl_max_ms;
@@ -137,10 +137,11 @@ enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
 const char *hf_core_trace(struct hf_core *core);
 
 /*
- * Return the policy stamp that the core last read from the store. The stamp
- * names the newest version of the lock classes; see core/epoch/stamp.h.
+ * Return the policy barrier that the core last read from the store. The barrier
+ * names the newest version of the lock classes; see
+ * core/epoch/policy_barrier.h.
  */
-struct hf_stamp hf_core_stamp(const struct hf_core *core);
+struct hf_policy_barrier hf_core_set_barrier(const struct hf_core *core);
 
 /* Return whether one of the classes reserves the key. */
 bool hf_core_is_reserved(const struct hf_core_classes *classes,

@@ -247,7 +247,7 @@ struct hf_op {
     struct hf_op **from;
     int state; /* a value of the enum in the operation's file */
     bool waits_for_epoch;
-    bool is_unchecked; /* The request has not passed hf_policy_admits yet. */
+    bool is_unchecked; /* The request has not passed hf_access_admits yet. */
     /* The store request has timed out and was cancelled; see core.c. */
     bool is_late;
     bool ended;
@@ -303,7 +303,7 @@ struct hf_op {
             char path[HF_CRON_PATH_SIZE]; /* of the list that is changed */
             size_t next;                  /* the next listing of that list */
             uint64_t revision; /* of the record, as the index had it */
-        } cron_review;
+        } cron_expiry;
         struct {
             char after[HF_KEY_SIZE]; /* the last key that was loaded */
             size_t next;             /* the entry whose lease is checked */
@@ -407,7 +407,7 @@ struct hf_core {
     struct hf_memo memo;
     struct hf_job_index jobs;
     struct hf_lost_shares lost_shares;
-    struct hf_time cron_review_at; /* No review starts before this time. */
+    struct hf_time cron_expiry_at; /* No review starts before this time. */
     struct {
         bool is_running;
         struct hf_time next_at;    /* No sweep starts before this time. */
@@ -450,7 +450,7 @@ struct hf_op *hf_op_new(struct hf_core *core, const struct hf_op_kind *kind,
 
 /*
  * Call kind->start. If op->is_unchecked is set, the request must pass
- * hf_policy_admits first.
+ * hf_access_admits first.
  */
 void hf_op_start(struct hf_op *op);
 

@@ -22,7 +22,7 @@
 #include "api/request.h"
 #include "base/buf.h"
 #include "base/field.h"
-#include "core/epoch/stamp.h"
+#include "core/epoch/policy_barrier.h"
 
 #define HF_PATH_ROOT "holdfast/"
 #define HF_PATH_MAP HF_PATH_ROOT "map"
@@ -102,7 +102,7 @@ struct hf_epoch_record {
     int64_t at_wall_ms;
     uint32_t restored_epoch; /* see struct hf_epoch_info */
     uint64_t restored_after;
-    struct hf_stamp stamp;
+    struct hf_policy_barrier barrier;
 };
 
 struct hf_session_record {

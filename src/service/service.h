@@ -61,10 +61,11 @@ const char *hf_service_trace(struct hf_service *service);
 bool hf_service_has_session(const struct hf_service *service,
                             const struct hf_request *request);
 
-/* Return the policy stamp that the core has last read from the store. The stamp
- * is a notice that "lockctl policy apply" has changed some lock classes, or is
- * about to; see core/epoch/stamp.h. */
-struct hf_stamp hf_service_stamp(const struct hf_service *service);
+/* Return the policy barrier that the core has last read from the store. The
+ * barrier is a notice that "lockctl policy apply" has changed some lock
+ * classes, or is about to; see core/epoch/policy_barrier.h. */
+struct hf_policy_barrier
+hf_service_set_barrier(const struct hf_service *service);
 
 /*
  * Send the caller's own request directly to the store, bypassing the core. Only

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockctl cron sync`, the watching of schedules, and late starts. What takes 15 minutes of a
-# steady clock is tested in unit/test_cron_review.c and hosts/slow/schedules.bats.
+# steady clock is tested in unit/test_cron_expiry.c and hosts/slow/schedules.bats.
 load arbiter
 load hosts
 load crontabs

@@ -14,7 +14,7 @@ unit_programs = \
 	tests/unit/test_client_fail \
 	tests/unit/test_core_epoch \
 	tests/unit/test_core_load \
-	tests/unit/test_cron_review \
+	tests/unit/test_cron_expiry \
 	tests/unit/test_deadline \
 	tests/unit/test_duration \
 	tests/unit/test_epochs \
@@ -237,8 +237,8 @@ tests_unit_test_core_epoch_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a $(HF_AP
 tests_unit_test_core_load_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a $(HF_API_LIBS) \
 	$(HF_SIM_LIBS) $(JANSSON_LIBS)
 tests_unit_test_core_load_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
-tests_unit_test_cron_review_SOURCES = tests/unit/test_cron_review.c tests/lib/load.c
-tests_unit_test_cron_review_LDADD = $(tests_unit_test_core_load_LDADD)
+tests_unit_test_cron_expiry_SOURCES = tests/unit/test_cron_expiry.c tests/lib/load.c
+tests_unit_test_cron_expiry_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_job_index_SOURCES = tests/unit/test_job_index.c tests/lib/load.c
 tests_unit_test_job_index_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_key_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)

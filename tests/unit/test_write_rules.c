@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/op.h"
 #include "tests/lib/cmocka_all.h"
 
@@ -61,7 +61,7 @@ static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
     size_t count;
 
     assert_non_null(core);
-    hf_policy_make_session_id(&naming, request.session.lease, HF_TTL_LEAST_MS,
+    hf_access_make_session_id(&naming, request.session.lease, HF_TTL_LEAST_MS,
                               request.session.id);
     snprintf(request.key, sizeof(request.key), "%s", attempt->key);
     snprintf(request.class_name, sizeof(request.class_name), "%s",

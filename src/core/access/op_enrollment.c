@@ -18,7 +18,7 @@
 #include <sys/param.h>
 
 #include "base/utc.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/action.h"
 #include "core/epoch/seal.h"
 #include "core/op.h"
@@ -560,7 +560,7 @@ static void list_start(struct hf_op *op)
 
     if (!needs_arbiter(op))
         return;
-    if (!hf_policy_is_any_operator(op)) {
+    if (!hf_access_is_any_operator(op)) {
         hf_op_fail(op, HF_ERR_DENIED,
                    "%s is not among the operators of any class; ask one of "
                    "them, or root on a server; an operator with a login must "

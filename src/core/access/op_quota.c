@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/access/quota.h"
 #include "core/op.h"
 
@@ -45,7 +45,7 @@ static bool find_spaces(struct hf_op *op, const struct hf_action_result *list)
 
         if (hf_record_info(&list->records[i], &info, NULL))
             continue;
-        class = hf_policy_find_class(op->core, info.who.class_name);
+        class = hf_access_find_class(op->core, info.who.class_name);
         if (class && hf_class_has_quota(class) &&
             !hf_space_use(op->core, info.key, class))
             return false;
@@ -100,8 +100,8 @@ static bool make_rows(struct hf_op *op)
     for (space = op->core->spaces; space; space = space->next)
         if ((strncmp(space->name, request->key, strlen(request->key)) == 0 ||
              hf_key_is_below(request->key, space->name)) &&
-            hf_policy_shows_all(op, space->name))
-            add_row(op, hf_policy_find_class(op->core, space->class_name),
+            hf_access_shows_all(op, space->name))
+            add_row(op, hf_access_find_class(op->core, space->class_name),
                     space);
     op->u.quota.left = request->out.quotas.count;
     return true;
@@ -120,7 +120,7 @@ static void add_unused_classes(struct hf_op *op)
                       classes->list[i]->name) != 0)
             row++;
         if (row == request->out.quotas.count &&
-            hf_policy_shows_class(op, classes->list[i]))
+            hf_access_shows_class(op, classes->list[i]))
             add_row(op, classes->list[i], NULL);
     }
 }

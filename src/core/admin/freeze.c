@@ -12,7 +12,7 @@
 
 #include "base/field.h"
 #include "base/utc.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/freeze.h"
 #include "core/op.h"
 
@@ -156,8 +156,8 @@ void hf_freeze_stay_closed(struct hf_op *op)
     if (request->error.code != HF_ERR_UNAVAILABLE || !request->key[0] ||
         (op->kind != &hf_op_acquire && op->kind != &hf_op_session_open))
         return;
-    class = hf_policy_find_class(op->core, request->class_name);
-    if (class && class->fails_open && hf_policy_shows(op, request->key) &&
+    class = hf_access_find_class(op->core, request->class_name);
+    if (class && class->fails_open && hf_access_shows(op, request->key) &&
         hf_freeze_check(op, &request->error))
         request->unsettled = op->kind == &hf_op_acquire;
 }

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/force.h"
 #include "core/epoch/seal.h"
 #include "core/op.h"
@@ -65,12 +65,12 @@ static void force_start(struct hf_op *op)
 
     if (op->state != START) {
         read_records(op);
-    } else if (!hf_policy_has_valid_key(op)) {
+    } else if (!hf_access_has_valid_key(op)) {
         return;
     } else if (request->kind == HF_REQUEST_FORCE &&
                !reason[strspn(reason, " \t\n")]) {
         hf_op_fail(op, HF_ERR_USAGE, "a force-release needs a reason");
-    } else if (hf_policy_allows_person(op) && hf_policy_allows_read(op)) {
+    } else if (hf_access_allows_person(op) && hf_access_allows_read(op)) {
         hf_op_paths(op, request->key, NULL, NULL);
         set_record_paths(op, request->kind == HF_REQUEST_APPROVE
                                  ? request->in.force.id
@@ -237,9 +237,9 @@ static void ask(struct hf_op *op)
     }
     if (!find_hold(op, request->in.force.token, request->in.force.session,
                    &force->hold) ||
-        !hf_policy_allows_force(op, force))
+        !hf_access_allows_force(op, force))
         return;
-    force->fenced = hf_policy_is_fenced(op, force->hold.who.class_name);
+    force->fenced = hf_access_is_fenced(op, force->hold.who.class_name);
     force->asked_wall_ms = op->core->wall.ns / 1000000;
     force->remaining_ms = HF_FORCE_OPEN_MS;
     memcpy(force->approval.reason, request->in.force.reason, HF_NOTE_SIZE);
@@ -339,7 +339,7 @@ static void approve(struct hf_op *op)
                    "request is open for 10 minutes, see lockctl requests");
         return;
     }
-    if (!hf_policy_allows_force(op, force) ||
+    if (!hf_access_allows_force(op, force) ||
         !find_hold(op, force->hold.token, force->hold.who.session, &hold))
         return;
     force->hold = hold;
@@ -347,7 +347,7 @@ static void approve(struct hf_op *op)
      * force-release was requested, and still has. Otherwise only revoke the
      * session, which keeps the key taken until the job has stopped. */
     force->fenced =
-        force->fenced && hf_policy_is_fenced(op, hold.who.class_name);
+        force->fenced && hf_access_is_fenced(op, hold.who.class_name);
     snprintf(digits, sizeof(digits), "%06" PRIu64, hold.token % 1000000);
     if (strcmp(digits, request->in.force.digits) != 0 &&
         (request->in.force.digits[0] || !request->in.force.dry_run)) {
@@ -465,7 +465,7 @@ static enum hf_err add_to_answer(struct hf_op *op,
 
         if (hf_force_decode(&list->records[i], force, error))
             return error->code;
-        if (!hf_policy_shows(op, force->hold.key))
+        if (!hf_access_shows(op, force->hold.key))
             continue;
         if (!force->approval.approved_by[0])
             force->remaining_ms = remaining_ms(op, force);

@@ -18,7 +18,7 @@
 #include <sys/param.h>
 
 #include "base/array.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/action.h"
 #include "core/admin/freeze.h"
 #include "core/epoch/seal.h"
@@ -71,7 +71,7 @@ static void freeze_start(struct hf_op *op)
             hf_op_fail_with(op, &error);
             return;
         }
-        if (!hf_policy_allows_freeze(op))
+        if (!hf_access_allows_freeze(op))
             return;
     }
     if (writes(op->request) && !hf_seal_require_open(op))
@@ -113,7 +113,7 @@ static void list(struct hf_op *op, struct hf_freezes *freezes)
     for (size_t i = 0; i < freezes->count; i++) {
         const struct hf_freeze one = freezes->list[i];
 
-        if (one.until_wall_ms > now_ms(op) && hf_policy_shows(op, one.prefix) &&
+        if (one.until_wall_ms > now_ms(op) && hf_access_shows(op, one.prefix) &&
             (!request->key[0] || hf_key_is_below(request->key, one.prefix)))
             freezes->list[request->out.freezes.count++] = one;
     }

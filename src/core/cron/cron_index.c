@@ -86,103 +86,103 @@ static uint64_t id_of(const struct hf_cron_index *index, const char *key)
     return hf_siphash(index->hash_key, key, strlen(key));
 }
 
-struct hf_cron_listing *
-hf_cron_index_listings(const struct hf_cron_index *index, const char *key)
+struct hf_crontab_entry *hf_cron_index_lines(const struct hf_cron_index *index,
+                                             const char *key)
 {
     return index->count ? hf_table_find(&index->chains, id_of(index, key))
                         : NULL;
 }
 
-static bool link_listing(struct hf_cron_index *index,
-                         struct hf_cron_listing *listing)
+static bool link_line(struct hf_cron_index *index,
+                      struct hf_crontab_entry *line)
 {
-    uint64_t id = id_of(index, listing->key);
+    uint64_t id = id_of(index, line->key);
 
-    listing->next = hf_table_find(&index->chains, id);
-    if (!hf_table_add(&index->chains, id, listing))
+    line->next = hf_table_find(&index->chains, id);
+    if (!hf_table_add(&index->chains, id, line))
         return false;
-    if (listing->next)
-        listing->next->previous = listing;
+    if (line->next)
+        line->next->previous = line;
     return true;
 }
 
-static void unlink_listing(struct hf_cron_index *index,
-                           const struct hf_cron_listing *listing)
+static void unlink_line(struct hf_cron_index *index,
+                        const struct hf_crontab_entry *line)
 {
-    uint64_t id = id_of(index, listing->key);
+    uint64_t id = id_of(index, line->key);
 
-    if (listing->next)
-        listing->next->previous = listing->previous;
-    if (listing->previous) {
-        listing->previous->next = listing->next;
+    if (line->next)
+        line->next->previous = line->previous;
+    if (line->previous) {
+        line->previous->next = line->next;
         return;
     }
     /* After a removal, the table has room without growing. */
     (void)hf_table_remove(&index->chains, id);
-    if (listing->next)
-        (void)hf_table_add(&index->chains, id, listing->next);
+    if (line->next)
+        (void)hf_table_add(&index->chains, id, line->next);
 }
 
 size_t hf_cron_index_seek(const struct hf_cron_index *index, const char *path)
 {
-    return hf_array_seek(index->entries, index->count,
-                         offsetof(struct hf_cron_entry, path), path);
+    return hf_array_seek(index->crontabs, index->count,
+                         offsetof(struct hf_crontab, path), path);
 }
 
-const struct hf_cron_entry *
-hf_cron_index_find(const struct hf_cron_index *index, const char *path)
+const struct hf_crontab *hf_cron_index_find(const struct hf_cron_index *index,
+                                            const char *path)
 {
     size_t at = hf_cron_index_seek(index, path);
 
-    if (at == index->count || strcmp(index->entries[at]->path, path) != 0)
+    if (at == index->count || strcmp(index->crontabs[at]->path, path) != 0)
         return NULL;
-    return index->entries[at];
+    return index->crontabs[at];
 }
 
-static void free_entry(struct hf_cron_index *index, struct hf_cron_entry *entry)
+static void free_crontab(struct hf_cron_index *index,
+                         struct hf_crontab *crontab)
 {
-    for (size_t i = 0; i < entry->count; i++)
-        unlink_listing(index, &entry->listings[i]);
-    free(entry);
+    for (size_t i = 0; i < crontab->count; i++)
+        unlink_line(index, &crontab->lines[i]);
+    free(crontab);
 }
 
-static void remove_entry(struct hf_cron_index *index, const char *path)
+static void remove_crontab(struct hf_cron_index *index, const char *path)
 {
     size_t at = hf_cron_index_seek(index, path);
 
     if (!hf_cron_index_find(index, path))
         return;
-    free_entry(index, index->entries[at]);
+    free_crontab(index, index->crontabs[at]);
     index->count--;
-    memmove(&index->entries[at], &index->entries[at + 1],
-            (index->count - at) * sizeof(*index->entries));
+    memmove(&index->crontabs[at], &index->crontabs[at + 1],
+            (index->count - at) * sizeof(*index->crontabs));
 }
 
-static size_t size_of_entry(const struct hf_cron_list *list)
+static size_t size_of_crontab(const struct hf_cron_list *list)
 {
-    size_t size = sizeof(struct hf_cron_entry);
+    size_t size = sizeof(struct hf_crontab);
 
     for (size_t i = 0; i < list->job_count; i++)
-        size += sizeof(struct hf_cron_listing) + strlen(list->jobs[i].key) +
+        size += sizeof(struct hf_crontab_entry) + strlen(list->jobs[i].key) +
                 strlen(list->jobs[i].schedule) + 2;
     return size;
 }
 
 /* Add the jobs that the sender may lock. Returns false if out of memory. */
-static bool add_listings(struct hf_cron_index *index,
-                         struct hf_cron_entry *entry,
-                         const struct hf_cron_list *list)
+static bool add_lines(struct hf_cron_index *index, struct hf_crontab *crontab,
+                      const struct hf_cron_list *list)
 {
-    char *room = (char *)&entry->listings[list->job_count];
+    char *room = (char *)&crontab->lines[list->job_count];
 
     for (size_t i = 0; i < list->job_count; i++) {
         const struct hf_cron_job *job = &list->jobs[i];
-        struct hf_cron_listing *listing = &entry->listings[entry->count];
+        struct hf_crontab_entry *line = &crontab->lines[crontab->count];
 
         if (!job->since_ms)
             continue;
-        *listing = (struct hf_cron_listing){
-            .list = entry,
+        *line = (struct hf_crontab_entry){
+            .list = crontab,
             .digest = hf_cron_job_digest(job, list->user),
             .delay_ms = job->delay_ms,
             .period_ms = job->period_ms,
@@ -190,40 +190,40 @@ static bool add_listings(struct hf_cron_index *index,
             .until_success = job->until_success,
             .has_interval = job->has_interval,
         };
-        listing->key = hf_pack_text(&room, job->key);
-        listing->schedule = hf_pack_text(&room, job->schedule);
-        if (!link_listing(index, listing))
+        line->key = hf_pack_text(&room, job->key);
+        line->schedule = hf_pack_text(&room, job->schedule);
+        if (!link_line(index, line))
             return false;
-        entry->count++;
+        crontab->count++;
     }
     return true;
 }
 
-struct hf_cron_entry *hf_cron_index_put(struct hf_cron_index *index,
-                                        const char *path,
-                                        const struct hf_cron_record *record)
+struct hf_crontab *hf_cron_index_put(struct hf_cron_index *index,
+                                     const char *path,
+                                     const struct hf_cron_record *record)
 {
     size_t at = hf_cron_index_seek(index, path);
-    struct hf_cron_entry *entry;
+    struct hf_crontab *crontab;
 
-    remove_entry(index, path);
-    if (!HF_ARRAY_RESERVE(index->entries, index->count, index->capacity))
+    remove_crontab(index, path);
+    if (!HF_ARRAY_RESERVE(index->crontabs, index->count, index->capacity))
         return NULL;
-    entry = calloc(1, size_of_entry(&record->list));
-    if (!entry)
+    crontab = calloc(1, size_of_crontab(&record->list));
+    if (!crontab)
         return NULL;
-    snprintf(entry->path, sizeof(entry->path), "%s", path);
-    entry->record = *record;
-    entry->record.list.jobs = NULL;
-    (void)hf_zone_parse(record->list.zone, &entry->zone);
-    if (!add_listings(index, entry, &record->list)) {
-        free_entry(index, entry);
+    snprintf(crontab->path, sizeof(crontab->path), "%s", path);
+    crontab->record = *record;
+    crontab->record.list.jobs = NULL;
+    (void)hf_zone_parse(record->list.zone, &crontab->zone);
+    if (!add_lines(index, crontab, &record->list)) {
+        free_crontab(index, crontab);
         return NULL;
     }
-    memmove(&index->entries[at + 1], &index->entries[at],
-            (index->count++ - at) * sizeof(*index->entries));
-    index->entries[at] = entry;
-    return entry;
+    memmove(&index->crontabs[at + 1], &index->crontabs[at],
+            (index->count++ - at) * sizeof(*index->crontabs));
+    index->crontabs[at] = crontab;
+    return crontab;
 }
 
 bool hf_cron_index_apply(struct hf_cron_index *index,
@@ -231,31 +231,31 @@ bool hf_cron_index_apply(struct hf_cron_index *index,
 {
     const struct hf_bytes key = change->record.key;
     struct hf_cron_record record = {.seen_ms = 0};
-    struct hf_cron_entry *entry = NULL;
+    struct hf_crontab *crontab = NULL;
     char path[HF_CRON_PATH_SIZE];
     enum hf_err err;
 
     if (!hf_bytes_has_prefix(key, hf_bytes_of(HF_PATH_CRON)))
         return true;
     snprintf(path, sizeof(path), "%.*s", (int)key.size, key.data);
-    remove_entry(index, path);
+    remove_crontab(index, path);
     if (change->is_delete)
         return true;
     err = hf_cron_decode(change->record.value, &record);
     if (!err)
-        entry = hf_cron_index_put(index, path, &record);
+        crontab = hf_cron_index_put(index, path, &record);
     free(record.list.jobs);
-    if (!entry)
+    if (!crontab)
         return err == HF_ERR_DAMAGED;
-    entry->changed = change->record.changed;
-    entry->changed_at = now;
+    crontab->changed = change->record.changed;
+    crontab->changed_at = now;
     return true;
 }
 
 void hf_cron_index_take_host(const struct hf_cron_index *index, size_t *at,
                              struct hf_cron_host *to)
 {
-    const struct hf_cron_entry *first = index->entries[*at];
+    const struct hf_crontab *first = index->crontabs[*at];
     const size_t host_size = strlen(HF_PATH_CRON) + sizeof(to->id);
     const char *problem = "";
     uint64_t more = 0;
@@ -265,9 +265,9 @@ void hf_cron_index_take_host(const struct hf_cron_index *index, size_t *at,
     memcpy(to->identity, first->record.identity, sizeof(to->identity));
     memcpy(to->host, first->record.list.host, sizeof(to->host));
     for (; *at < index->count &&
-           strncmp(index->entries[*at]->path, first->path, host_size) == 0;
+           strncmp(index->crontabs[*at]->path, first->path, host_size) == 0;
          (*at)++) {
-        const struct hf_cron_record *record = &index->entries[*at]->record;
+        const struct hf_cron_record *record = &index->crontabs[*at]->record;
 
         to->seen_ms = MAX(to->seen_ms, record->seen_ms);
         if (record->silent_ms)
@@ -290,9 +290,9 @@ void hf_cron_index_take_host(const struct hf_cron_index *index, size_t *at,
 void hf_cron_index_clear(struct hf_cron_index *index)
 {
     for (size_t i = 0; i < index->count; i++)
-        free(index->entries[i]);
-    free(index->entries);
-    index->entries = NULL;
+        free(index->crontabs[i]);
+    free(index->crontabs);
+    index->crontabs = NULL;
     index->count = index->capacity = 0;
     hf_table_clear(&index->chains);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The lists that hosts send with CRON_SYNC: their records, and their copies in
- * the index of jobs (core/job/job_index.h). A *listing* is one job in one list.
+ * the index of jobs (core/job/job_index.h). A *line* is one job in one list.
  * Private to the core.
  */
 #ifndef HF_CORE_CRON_INDEX_H
@@ -23,11 +23,11 @@ struct hf_cron_record {
     int64_t silent_ms; /* when a review found the host silent, or 0 */
 };
 
-struct hf_cron_listing {
-    /* The listings of one key form a chain, in no particular order. */
-    struct hf_cron_listing *previous;
-    struct hf_cron_listing *next;
-    const struct hf_cron_entry *list;
+struct hf_crontab_entry {
+    /* The lines of one key form a chain, in no particular order. */
+    struct hf_crontab_entry *previous;
+    struct hf_crontab_entry *next;
+    const struct hf_crontab *list;
     const char *key;
     const char *schedule;
     uint64_t digest; /* see hf_cron_job_digest */
@@ -43,30 +43,30 @@ struct hf_cron_listing {
     int64_t cached_next_ms;
 };
 
-/* One list. The strings of its listings are in the same allocation. */
-struct hf_cron_entry {
+/* One list. The strings of its lines are in the same allocation. */
+struct hf_crontab {
     char path[HF_CRON_PATH_SIZE];
     struct hf_cron_record record; /* without its jobs */
     struct hf_zone zone;
     uint64_t changed;          /* the revision of the record's last change */
     struct hf_time changed_at; /* when the index got that change */
     size_t count;
-    struct hf_cron_listing listings[];
+    struct hf_crontab_entry lines[];
 };
 
 /* An index of zeros is empty. */
 struct hf_cron_index {
-    struct hf_cron_entry **entries; /* ordered by path */
+    struct hf_crontab **crontabs; /* ordered by path */
     size_t count;
     size_t capacity;
-    struct hf_table chains; /* the first listing, by a hash of the key */
+    struct hf_table chains; /* the first line, by a hash of the key */
     uint8_t hash_key[HF_SIPHASH_KEY_SIZE]; /* may change while it is empty */
 };
 
 /* Return what is wrong with a list, or NULL. */
 const char *hf_cron_list_mistake(const struct hf_cron_list *list);
 
-/* Return a number that differs if two listings disagree about the schedule, the
+/* Return a number that differs if two lines disagree about the schedule, the
  * period or the user. */
 uint64_t hf_cron_job_digest(const struct hf_cron_job *job, const char *user);
 
@@ -80,9 +80,9 @@ enum hf_err hf_cron_decode(struct hf_bytes value, struct hf_cron_record *to);
 
 /* Add or replace the list at `path`, which must have no mistake. Returns its
  * entry, or NULL if out of memory. */
-struct hf_cron_entry *hf_cron_index_put(struct hf_cron_index *index,
-                                        const char *path,
-                                        const struct hf_cron_record *record);
+struct hf_crontab *hf_cron_index_put(struct hf_cron_index *index,
+                                     const char *path,
+                                     const struct hf_cron_record *record);
 
 /* Apply a change if it is that of a list. A damaged list counts as deleted
  * until its host replaces it. Returns false if out of memory. */
@@ -93,13 +93,13 @@ bool hf_cron_index_apply(struct hf_cron_index *index,
 size_t hf_cron_index_seek(const struct hf_cron_index *index, const char *path);
 
 /* Return the list at `path`, or NULL. */
-const struct hf_cron_entry *
-hf_cron_index_find(const struct hf_cron_index *index, const char *path);
+const struct hf_crontab *hf_cron_index_find(const struct hf_cron_index *index,
+                                            const char *path);
 
-/* Return the first listing of `key`, or NULL. It is valid until the index
+/* Return the first line of `key`, or NULL. It is valid until the index
  * changes. */
-struct hf_cron_listing *
-hf_cron_index_listings(const struct hf_cron_index *index, const char *key);
+struct hf_crontab_entry *hf_cron_index_lines(const struct hf_cron_index *index,
+                                             const char *key);
 
 /* Describe the host whose first list is at position *at, and move *at to the
  * next host. */

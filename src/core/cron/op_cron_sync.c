@@ -13,12 +13,12 @@
 #include <string.h>
 
 #include "base/words.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/op.h"
 
 enum { READ_REVISION, WRITE_LIST, READ_JOB, WRITE_JOB };
 /* Hosts that were cloned with their certificate share an identity. */
-enum { IDENTITY_LISTS_MAX = 4096, IDENTITY_LISTINGS_MAX = 100000 };
+enum { IDENTITY_LISTS_MAX = 4096, IDENTITY_LINES_MAX = 100000 };
 enum { RETRIES_MAX = 6 };
 
 static int64_t now_ms(const struct hf_op *op)
@@ -88,19 +88,19 @@ static void start(struct hf_op *op)
 
 /* ---- the list ------------------------------------------------------------ */
 
-static const struct hf_cron_entry *previous_list(const struct hf_op *op)
+static const struct hf_crontab *previous_list(const struct hf_op *op)
 {
     return hf_cron_index_find(&op->core->jobs.cron,
                               op->u.cron_sync.paths[op->request->in.cron.part]);
 }
 
 static bool is_equal(const struct hf_op *op,
-                     const struct hf_cron_listing *listing, uint64_t digest,
+                     const struct hf_crontab_entry *line, uint64_t digest,
                      int64_t offset)
 {
-    return listing->digest == digest &&
-           listing->since_ms <= now_ms(op) + HF_CLOCK_TOLERANCE_MS &&
-           hf_zone_span_at(&listing->list->zone, now_ms(op))->offset == offset;
+    return line->digest == digest &&
+           line->since_ms <= now_ms(op) + HF_CLOCK_TOLERANCE_MS &&
+           hf_zone_span_at(&line->list->zone, now_ms(op))->offset == offset;
 }
 
 /* Return since when any host has listed the job like this. So an alarm outlasts
@@ -109,17 +109,17 @@ static int64_t listed_since(const struct hf_op *op,
                             const struct hf_cron_job *job, int64_t offset)
 {
     uint64_t digest = hf_cron_job_digest(job, op->request->in.cron.user);
-    const struct hf_cron_entry *previous = previous_list(op);
-    const struct hf_cron_listing *other;
+    const struct hf_crontab *previous = previous_list(op);
+    const struct hf_crontab_entry *other;
 
     for (size_t i = 0; previous && i < previous->count; i++) {
-        other = &previous->listings[i];
+        other = &previous->lines[i];
         if (is_equal(op, other, digest, offset) &&
             strcmp(other->key, job->key) == 0)
             return other->since_ms;
     }
-    /* The oldest listing decides, and a newcomer must not become that. */
-    for (other = hf_cron_index_listings(&op->core->jobs.cron, job->key); other;
+    /* The oldest line decides, and a newcomer must not become that. */
+    for (other = hf_cron_index_lines(&op->core->jobs.cron, job->key); other;
          other = other->next) {
         if (is_equal(op, other, digest, offset))
             return other->since_ms + 1;
@@ -139,7 +139,7 @@ static void check_jobs(const struct hf_op *op, struct hf_cron_list *list)
         struct hf_cron_job *job = &list->jobs[i];
 
         job->since_ms = 0;
-        if (hf_policy_may_lock(op, job->class_name, job->key))
+        if (hf_access_may_lock(op, job->class_name, job->key))
             job->since_ms = listed_since(op, job, offset);
         else if (list->problem[0])
             list->more_problems++;
@@ -159,21 +159,21 @@ static void check_jobs(const struct hf_op *op, struct hf_cron_list *list)
 static bool has_room_for_list(const struct hf_op *op)
 {
     const struct hf_cron_index *index = &op->core->jobs.cron;
-    const struct hf_cron_entry *previous = previous_list(op);
-    size_t lists = 1, listings = op->request->in.cron.job_count;
+    const struct hf_crontab *previous = previous_list(op);
+    size_t lists = 1, lines = op->request->in.cron.job_count;
 
-    if (previous && listings <= previous->count)
+    if (previous && lines <= previous->count)
         return true;
     for (size_t i = 0; i < index->count; i++) {
-        const struct hf_cron_entry *other = index->entries[i];
+        const struct hf_crontab *other = index->crontabs[i];
 
         if (other != previous &&
             strcmp(other->record.identity, op->request->caller.identity) == 0) {
             lists++;
-            listings += other->count;
+            lines += other->count;
         }
     }
-    return lists <= IDENTITY_LISTS_MAX && listings <= IDENTITY_LISTINGS_MAX;
+    return lists <= IDENTITY_LISTS_MAX && lines <= IDENTITY_LINES_MAX;
 }
 
 /* Add the put of the list to the transaction. Returns false if the operation
@@ -192,7 +192,7 @@ static bool put_list(struct hf_op *op)
         hf_op_fail(op, HF_ERR_QUOTA,
                    "%s may have %d lists with %d jobs in all; enroll each host "
                    "under its own name",
-                   record.identity, IDENTITY_LISTS_MAX, IDENTITY_LISTINGS_MAX);
+                   record.identity, IDENTITY_LISTS_MAX, IDENTITY_LINES_MAX);
         return false;
     }
     check_jobs(op, &record.list);

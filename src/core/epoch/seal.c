@@ -108,7 +108,7 @@ static void cache_epoch(struct hf_op *op, const struct hf_epoch_record *record,
     seal->known = true;
     seal->sealed = sealed != HF_ERR_OK;
     seal->epoch = record ? record->epoch : 0;
-    seal->stamp = record ? record->stamp : (struct hf_stamp){0};
+    seal->barrier = record ? record->barrier : (struct hf_policy_barrier){0};
     seal->revision = revision;
     seal->identity = op->u.seal.identity;
     if (sealed && checks && checks->failed[0])
@@ -255,9 +255,9 @@ bool hf_seal_require_open(struct hf_op *op)
     return false;
 }
 
-struct hf_stamp hf_core_stamp(const struct hf_core *core)
+struct hf_policy_barrier hf_core_set_barrier(const struct hf_core *core)
 {
-    return core->seal.stamp;
+    return core->seal.barrier;
 }
 
 void hf_seal_forget(struct hf_core *core)

@@ -9,7 +9,7 @@
 #define HF_CORE_SEAL_H
 
 #include "core/admin/freeze.h"
-#include "core/epoch/stamp.h"
+#include "core/epoch/policy_barrier.h"
 
 struct hf_core;
 struct hf_op;
@@ -31,7 +31,8 @@ struct hf_seal {
      * the epoch record. */
     struct hf_map_record map;
     struct hf_freezes freezes;
-    struct hf_stamp stamp; /* the policy stamp in the epoch record */
+    struct hf_policy_barrier
+        barrier; /* the policy barrier in the epoch record */
 };
 
 /*

@@ -62,7 +62,7 @@ struct hf_job {
     /* When a host first listed the job in a CRON_SYNC, or 0. FORGET clears it.
      */
     int64_t listed_ms;
-    /* No host has listed the job for a while; see core/cron/review.h. */
+    /* No host has listed the job for a while; see core/cron/cron_expiry.h. */
     bool is_removed;
 
     /* The end of what `last` has printed, if it failed; see op_output.c. */

@@ -64,20 +64,20 @@ static bool is_healthy_service(const struct hf_job_facts *facts, int64_t now_ms)
 
 /* ---- schedules ----------------------------------------------------------- */
 
-static bool is_silent(const struct hf_cron_listing *listing)
+static bool is_silent(const struct hf_crontab_entry *line)
 {
-    return listing->list->record.silent_ms != 0;
+    return line->list->record.silent_ms != 0;
 }
 
-static int64_t offset_of(const struct hf_cron_listing *listing, int64_t now_ms)
+static int64_t offset_of(const struct hf_crontab_entry *line, int64_t now_ms)
 {
-    return hf_zone_span_at(&listing->list->zone, now_ms)->offset;
+    return hf_zone_span_at(&line->list->zone, now_ms)->offset;
 }
 
-/* A silent host counts only if no other has the line. The oldest listing comes
+/* A silent host counts only if no other has the line. The oldest line comes
  * first, so that a host cannot end an alarm by listing something new. */
-static bool precedes(const struct hf_cron_listing *a,
-                     const struct hf_cron_listing *b)
+static bool precedes(const struct hf_crontab_entry *a,
+                     const struct hf_crontab_entry *b)
 {
     if (!b)
         return true;
@@ -88,20 +88,20 @@ static bool precedes(const struct hf_cron_listing *a,
     return strcmp(a->list->path, b->list->path) < 0;
 }
 
-static void choose_listings(const struct hf_job_situation *situation,
-                            struct hf_job_status *status)
+static void choose_lines(const struct hf_job_situation *situation,
+                         struct hf_job_status *status)
 {
-    struct hf_cron_listing *one;
+    struct hf_crontab_entry *one;
 
-    for (one = situation->listings; one; one = one->next) {
-        if (precedes(one, status->listing))
-            status->listing = one;
+    for (one = situation->lines; one; one = one->next) {
+        if (precedes(one, status->line))
+            status->line = one;
         status->cost++;
     }
-    for (one = situation->listings; one; one = one->next) {
-        bool agrees = one->digest == status->listing->digest &&
+    for (one = situation->lines; one; one = one->next) {
+        bool agrees = one->digest == status->line->digest &&
                       offset_of(one, situation->now_ms) ==
-                          offset_of(status->listing, situation->now_ms);
+                          offset_of(status->line, situation->now_ms);
 
         if (!agrees && !is_silent(one) && precedes(one, status->rival))
             status->rival = one;
@@ -132,32 +132,30 @@ static int64_t next_run(const struct hf_job_situation *situation,
                         struct hf_job_status *status, int64_t after_ms)
 {
     const struct hf_job_facts *facts = &situation->facts;
-    struct hf_cron_listing *listing = status->listing;
-    const struct hf_zone *zone = &listing->list->zone;
+    struct hf_crontab_entry *line = status->line;
+    const struct hf_zone *zone = &line->list->zone;
     int64_t served_ms =
-        listing->until_success ? facts->success_started_ms : facts->counted_ms;
+        line->until_success ? facts->success_started_ms : facts->counted_ms;
     int64_t next_ms;
 
-    if (listing->period_ms && unless_future(served_ms, situation->now_ms))
-        after_ms =
-            MAX(after_ms,
-                hf_zone_period_end(zone, listing->period_ms, served_ms) - 1);
-    if (listing->cached_after_ms != after_ms) {
-        listing->cached_after_ms = after_ms;
-        listing->cached_next_ms =
-            hf_schedule_next(listing->schedule, zone, after_ms);
+    if (line->period_ms && unless_future(served_ms, situation->now_ms))
+        after_ms = MAX(
+            after_ms, hf_zone_period_end(zone, line->period_ms, served_ms) - 1);
+    if (line->cached_after_ms != after_ms) {
+        line->cached_after_ms = after_ms;
+        line->cached_next_ms = hf_schedule_next(line->schedule, zone, after_ms);
         status->cost += SEARCH_COST;
     }
-    for (next_ms = listing->cached_next_ms; next_ms != HF_SCHEDULE_NEVER;) {
+    for (next_ms = line->cached_next_ms; next_ms != HF_SCHEDULE_NEVER;) {
         /* Cron's attempt comes within a minute, and the clocks may differ. */
         int64_t end_ms =
             end_of_freeze(situation, next_ms - HF_DUE_SKEW_MS,
-                          next_ms + listing->delay_ms + HF_PERIOD_MINUTE - 1);
+                          next_ms + line->delay_ms + HF_PERIOD_MINUTE - 1);
 
         if (!end_ms)
             break;
         next_ms =
-            hf_schedule_next(listing->schedule, zone, MAX(end_ms - 1, next_ms));
+            hf_schedule_next(line->schedule, zone, MAX(end_ms - 1, next_ms));
         status->cost += SEARCH_COST;
     }
     return next_ms;
@@ -167,14 +165,14 @@ static void find_missed_time(const struct hf_job_situation *situation,
                              struct hf_job_status *status)
 {
     const struct hf_job_facts *facts = &situation->facts;
-    int64_t listed_ms = MAX(facts->listed_ms, status->listing->since_ms);
+    int64_t listed_ms = MAX(facts->listed_ms, status->line->since_ms);
     int64_t due_ms = next_run(
         situation, status,
         MAX(listed_ms, unless_future(facts->active_ms, situation->now_ms)));
     int64_t grace_ms = situation->is_held ? GRACE_WHILE_RUNNING_MS : GRACE_MS;
 
     status->is_overdue =
-        due_ms <= situation->now_ms - grace_ms - status->listing->delay_ms;
+        due_ms <= situation->now_ms - grace_ms - status->line->delay_ms;
     if (status->is_overdue)
         status->missed_ms = due_ms;
 }
@@ -210,7 +208,7 @@ static enum hf_job_state state_of(const struct hf_job_situation *situation,
         return facts->has_outcome ? HF_JOB_FAILED : HF_JOB_LOST;
     if (status->is_overdue)
         return HF_JOB_OVERDUE;
-    if (facts->is_removed && !situation->listings)
+    if (facts->is_removed && !situation->lines)
         return HF_JOB_REMOVED;
     if (status->rival &&
         status->rival->since_ms <= situation->now_ms - ROLLOUT_MS)
@@ -230,8 +228,8 @@ static enum hf_job_state state_of(const struct hf_job_situation *situation,
 static void check_overdue(const struct hf_job_situation *situation,
                           struct hf_job_status *status)
 {
-    if (status->listing &&
-        !(status->listing->has_interval && situation->facts.due.every_ms))
+    if (status->line &&
+        !(status->line->has_interval && situation->facts.due.every_ms))
         find_missed_time(situation, status);
     status->is_overdue |= has_missed_interval(situation);
 }
@@ -241,7 +239,7 @@ struct hf_job_status hf_job_status_of(const struct hf_job_situation *situation)
     struct hf_job_status status = {.cost = 1};
 
     if (situation->facts.listed_ms)
-        choose_listings(situation, &status);
+        choose_lines(situation, &status);
     if (!situation->freeze)
         check_overdue(situation, &status);
     status.state = state_of(situation, &status);
@@ -305,9 +303,9 @@ static void explain(struct hf_job_info *to, int64_t now_ms)
 }
 
 /* A host name is only a claim, so a network client is named by its identity. */
-static const char *host_of(const struct hf_cron_listing *listing)
+static const char *host_of(const struct hf_crontab_entry *line)
 {
-    const struct hf_cron_record *record = &listing->list->record;
+    const struct hf_cron_record *record = &line->list->record;
 
     return record->identity[0] && !hf_begins_with(record->identity, "unix:")
                ? record->identity
@@ -323,26 +321,26 @@ static void explain_missed_time(struct hf_job_info *to,
             hf_utc_print_ms(status->missed_ms, 0).text);
     if (to->running.run.started_ms)
         add_why(to, "an earlier run is still going on");
-    else if (is_silent(status->listing))
+    else if (is_silent(status->line))
         add_why(to, "every host with its line is silent, such as %s",
-                host_of(status->listing));
+                host_of(status->line));
     else
         add_why(to, "check cron and lockctl doctor on %s",
-                host_of(status->listing));
+                host_of(status->line));
 }
 
-static void add_listing(struct hf_job_info *to,
-                        const struct hf_cron_listing *listing, int64_t now_ms)
+static void add_line(struct hf_job_info *to,
+                     const struct hf_crontab_entry *line, int64_t now_ms)
 {
-    int offset = (int)offset_of(listing, now_ms);
+    int offset = (int)offset_of(line, now_ms);
 
-    add_why(to, "%.64s has \"%.48s\" at UTC%c%02d:%02d as %s", host_of(listing),
-            listing->schedule[0] ? listing->schedule : "not watched",
+    add_why(to, "%.64s has \"%.48s\" at UTC%c%02d:%02d as %s", host_of(line),
+            line->schedule[0] ? line->schedule : "not watched",
             offset < 0 ? '-' : '+', abs(offset) / 60, abs(offset) % 60,
-            listing->list->record.list.user);
-    if (listing->period_ms)
-        add_why(to, " once per %s%s", hf_period_print(listing->period_ms).text,
-                listing->until_success ? " until success" : "");
+            line->list->record.list.user);
+    if (line->period_ms)
+        add_why(to, " once per %s%s", hf_period_print(line->period_ms).text,
+                line->until_success ? " until success" : "");
 }
 
 static void explain_state(struct hf_job_info *to,
@@ -357,7 +355,7 @@ static void explain_state(struct hf_job_info *to,
     } else if (to->state == HF_JOB_OVERDUE && status->missed_ms) {
         explain_missed_time(to, status, now_ms);
     } else if (to->state == HF_JOB_OVERDUE && to->schedule[0] &&
-               !status->listing->has_interval) {
+               !status->line->has_interval) {
         add_why(to,
                 "overdue, by an --expect-every of %s that its line no longer "
                 "has; after lockctl forget, only its schedule counts",
@@ -367,9 +365,9 @@ static void explain_state(struct hf_job_info *to,
                     "back, or retire the job with lockctl forget");
     } else if (to->state == HF_JOB_CONFLICT) {
         add_why(to, "conflict, ");
-        add_listing(to, status->listing, now_ms);
+        add_line(to, status->line, now_ms);
         add_why(to, ", but ");
-        add_listing(to, status->rival, now_ms);
+        add_line(to, status->rival, now_ms);
     } else if (to->state == HF_JOB_PAUSED) {
         add_why(to, "paused, for another %s by %s (%s)",
                 hf_age_print(freeze->until_wall_ms - now_ms).text, freeze->by,
@@ -404,11 +402,11 @@ void hf_job_describe(const struct hf_job *job,
     memcpy(to->last.key, job->last.key, sizeof(to->last.key));
     if (to->last.who.since_wall_ms && !to->last.result.ending)
         to->cause = (struct hf_cause){HF_CAUSE_LOST};
-    if (status.listing) {
+    if (status.line) {
         int64_t next_ms = next_run(situation, &status, now_ms);
 
         snprintf(to->schedule, sizeof(to->schedule), "%s",
-                 status.listing->schedule);
+                 status.line->schedule);
         to->next_ms = next_ms == HF_SCHEDULE_NEVER ? 0 : next_ms;
     }
     explain_state(to, situation, &status);

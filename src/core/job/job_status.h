@@ -43,9 +43,9 @@ struct hf_due hf_due_at(struct hf_due due, int64_t now_ms);
 struct hf_job_situation {
     const char *key;
     struct hf_job_facts facts;
-    bool is_held; /* Its unfinished run still has the key. */
-    struct hf_cron_listing *listings; /* the first one, or NULL */
-    const struct hf_freeze *freeze;   /* that covers the key now, or NULL */
+    bool is_held;                   /* Its unfinished run still has the key. */
+    struct hf_crontab_entry *lines; /* the first one, or NULL */
+    const struct hf_freeze *freeze; /* that covers the key now, or NULL */
     const struct hf_freezes *freezes;
     const struct hf_freezes *past_freezes;
     int64_t now_ms;
@@ -53,10 +53,10 @@ struct hf_job_situation {
 
 struct hf_job_status {
     enum hf_job_state state;
-    /* The listing whose schedule counts, and the oldest one that disagrees with
+    /* The line whose schedule counts, and the oldest one that disagrees with
      * it. Each may be NULL. */
-    struct hf_cron_listing *listing;
-    const struct hf_cron_listing *rival;
+    struct hf_crontab_entry *line;
+    const struct hf_crontab_entry *rival;
     bool is_overdue;   /* also if the state says something worse */
     int64_t missed_ms; /* the scheduled time that makes it overdue, or 0 */
     /* How much work this took, where a job without a schedule takes 1. */

@@ -16,7 +16,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/action.h"
 #include "core/epoch/seal.h"
 #include "core/op.h"
@@ -76,18 +76,18 @@ static bool runs_job(const struct hf_op *op)
 
 /*
  * Return whether the sender may retire the job with FORGET. It may in three
- * cases: hf_policy_may_retire_any is true, the sender runs the job, or the key
+ * cases: hf_access_may_retire_any is true, the sender runs the job, or the key
  * is below local/IDENTITY/, where IDENTITY is the sender's own identity.
  *
  * The code for the third case only tests whether the key is below the
  * local/IDENTITY/ of any identity. (That is what hf_key_is_of_other returns for
- * the dummy name "nobody".) This is enough, because hf_policy_allows_forget has
+ * the dummy name "nobody".) This is enough, because hf_access_allows_forget has
  * already refused the request if the key belongs to an identity other than the
  * sender's.
  */
 static bool may_forget(const struct hf_op *op)
 {
-    return hf_policy_may_retire_any(op) || runs_job(op) ||
+    return hf_access_may_retire_any(op) || runs_job(op) ||
            hf_key_is_of_other(op->request->key, "nobody");
 }
 
@@ -130,7 +130,7 @@ static void start(struct hf_op *op)
         hf_op_fail(op, HF_ERR_USAGE, "every_ms must be from 1 s to 400 days");
         return;
     }
-    if (request->kind == HF_REQUEST_FORGET && !hf_policy_allows_forget(op))
+    if (request->kind == HF_REQUEST_FORGET && !hf_access_allows_forget(op))
         return;
     if (!hf_seal_require_open(op))
         return;
@@ -154,7 +154,7 @@ static void write_due(struct hf_op *op, struct hf_job *job, struct hf_due due)
     }
     /* A new record in a cluster that does not grant the key would never get a
      * success. A move rewrites the epoch record. */
-    if (!op->job.revision && !hf_policy_allows_here(op))
+    if (!op->job.revision && !hf_access_allows_here(op))
         return;
     job->due = due;
     hf_txn_begin(&op->txn);

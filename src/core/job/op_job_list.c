@@ -12,8 +12,8 @@
 #include "base/array.h"
 #include "base/hex.h"
 #include "base/words.h"
-#include "core/access/policy.h"
-#include "core/cron/review.h"
+#include "core/access/access.h"
+#include "core/cron/cron_expiry.h"
 #include "core/op.h"
 
 enum { READ_EPOCH, READ_UNRECORDED, READ_PAST_FREEZES };
@@ -48,7 +48,7 @@ static void start(struct hf_op *op)
                    "the states of jobs are " HF_JOB_ALL_STATES);
         return;
     }
-    if ((op->request->exact_key && !hf_policy_allows_read(op)) ||
+    if ((op->request->exact_key && !hf_access_allows_read(op)) ||
         !hf_seal_require_known(op))
         return;
     op->request->out.jobs.is_sealed =
@@ -73,7 +73,7 @@ static bool matches(const struct hf_op *op, const struct hf_job_entry *entry)
         !strcasestr(entry->hosts, in->search) &&
         !strcasestr(entry->programs, in->search))
         return false;
-    return hf_policy_shows(op, entry->key);
+    return hf_access_shows(op, entry->key);
 }
 
 /* Add a job to the answer. Returns false if out of memory. */
@@ -114,7 +114,7 @@ static struct hf_job_situation situation_of(const struct hf_op *op,
         .key = entry->key,
         .facts = entry->facts,
         .is_held = hf_job_entry_is_held(entry),
-        .listings = hf_cron_index_listings(&core->jobs.cron, entry->key),
+        .lines = hf_cron_index_lines(&core->jobs.cron, entry->key),
         .freeze = hf_freeze_find(core, entry->key),
         .freezes = &core->seal.freezes,
         .past_freezes = &op->u.job_list.past_freezes,
@@ -148,7 +148,7 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
     situation = situation_of(op, entry);
     status = hf_job_status_of(&situation);
     *cost += status.cost;
-    if (situation.listings)
+    if (situation.lines)
         entry->listed_at = op->core->now;
     if (!in->after[0])
         out->totals[status.state]++;
@@ -175,7 +175,7 @@ static void finish_poll(struct hf_op *op)
         out->failing_hosts += host.problem[0] != '\0';
     }
     if (!out->is_sealed)
-        hf_cron_review(op->core, op->request->in.jobs.served_for);
+        hf_cron_expire(op->core, op->request->in.jobs.served_for);
 }
 
 /* Examine the jobs from the cursor on, for one step. */

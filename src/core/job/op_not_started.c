@@ -7,7 +7,7 @@
  */
 #include <string.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/age.h"
 #include "core/epoch/seal.h"
 #include "core/op.h"
@@ -47,10 +47,10 @@ static void describe_run(const struct hf_op *op, struct hf_hold_info *run)
                                          .status = request->in.acquire.status}};
     run->who.epoch = op->core->seal.epoch;
     run->who.mode = (int)request->in.acquire.mode;
-    hf_policy_set_identity(op, &run->who);
+    hf_access_set_identity(op, &run->who);
     memcpy(run->who.class_name, request->class_name,
            sizeof(run->who.class_name));
-    hf_policy_make_grant_id(op, request->in.acquire.grant, run->who.grant);
+    hf_access_make_grant_id(op, request->in.acquire.grant, run->who.grant);
     hf_since_now(op->core, &run->who);
 }
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/escape.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/op.h"
 
 enum { READ, WRITE };
@@ -15,7 +15,7 @@ enum { RETRIES_MAX = 6 };
 
 static void start(struct hf_op *op)
 {
-    if (!hf_policy_has_valid_key(op) || !hf_policy_allows_read(op))
+    if (!hf_access_has_valid_key(op) || !hf_access_allows_read(op))
         return;
     hf_op_paths(op, op->request->key, NULL, NULL);
     hf_txn_begin(&op->txn);
@@ -39,7 +39,7 @@ static bool is_own_failure(const struct hf_op *op, const struct hf_job *job)
 static bool keeps_output(const struct hf_op *op, const struct hf_job *job)
 {
     const struct hf_class *class =
-        hf_policy_find_class(op->core, job->last.who.class_name);
+        hf_access_find_class(op->core, job->last.who.class_name);
 
     return class && class->keep_output;
 }

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/freeze.h"
 #include "core/age.h"
 #include "core/lock/acquire.h"
@@ -63,7 +63,7 @@ void hf_acquire_report_blocker(struct hf_op *op,
         !hf_record_info(who, request->out.acquire.blockers.infos, &ignored)) {
         hf_since_age(op->core, request->out.acquire.blockers.infos);
         request->out.acquire.blockers.info_count = 1;
-        hf_policy_mark_foreign(op, &request->out.acquire.blockers);
+        hf_access_mark_foreign(op, &request->out.acquire.blockers);
     }
 }
 

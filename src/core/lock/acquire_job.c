@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "base/array.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/query/list.h"
 #include "core/trace.h"
 

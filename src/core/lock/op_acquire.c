@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/access/quota.h"
 #include "core/admin/freeze.h"
 #include "core/age.h"
@@ -219,7 +219,7 @@ static bool prepare(struct hf_op *op)
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_request *request = op->request;
     struct hf_holder *holder = &request->in.acquire.holder;
-    const struct hf_class *class = hf_policy_class(op);
+    const struct hf_class *class = hf_access_class(op);
 
     if (!class || !hf_quota_begin(op, class))
         return false;
@@ -229,10 +229,10 @@ static bool prepare(struct hf_op *op)
     acquire->until =
         hf_time_add(op->core->now, hf_duration_ms(request->in.acquire.wait_ms));
     acquire->since_wall_ms = op->core->wall.ns / 1000000;
-    hf_policy_make_grant_id(op, request->in.acquire.grant, acquire->grant);
+    hf_access_make_grant_id(op, request->in.acquire.grant, acquire->grant);
     holder->version = HF_RECORD_VERSION;
     holder->mode = (int)request->in.acquire.mode;
-    hf_policy_set_identity(op, holder);
+    hf_access_set_identity(op, holder);
     memcpy(holder->grant, acquire->grant, sizeof(acquire->grant));
     memcpy(holder->session, request->session.id, sizeof(request->session.id));
     memcpy(holder->class_name, class->name, sizeof(class->name));
@@ -304,7 +304,7 @@ static bool is_too_late(struct hf_op *op)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
 
-    if (hf_policy_has_outlived_epoch(op->core, acquire->session.id))
+    if (hf_access_has_outlived_epoch(op->core, acquire->session.id))
         hf_acquire_lost(op);
     else if (!acquire->wait_revision &&
              hf_memo_is_finished(op->core, op->request->key, acquire->grant))
@@ -321,7 +321,7 @@ static void send_grant(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    if (is_too_late(op) || !hf_policy_allows_here(op) || !hf_acquire_encode(op))
+    if (is_too_late(op) || !hf_access_allows_here(op) || !hf_acquire_encode(op))
         return;
     /*
      * Add the holder record to the cache of decoded records before sending it.
@@ -497,7 +497,7 @@ static bool is_still_allowed(struct hf_op *op)
     if (!op->u.acquire.waits || !op->core->options.in_arbiter)
         return true;
     request->unsettled = true;
-    if (!hf_policy_still_allows(op))
+    if (!hf_access_still_allows(op))
         return false;
     request->unsettled = false;
     return true;
@@ -513,7 +513,7 @@ static bool is_epoch_over(const struct hf_op *op)
 {
     const struct hf_core *core = op->core;
 
-    return hf_policy_has_outlived_epoch(core, op->u.acquire.session.id) ||
+    return hf_access_has_outlived_epoch(core, op->u.acquire.session.id) ||
            (!core->options.traits.keeps_epoch &&
             core->seal.epoch < op->txn.send.store.identity.epoch_min);
 }
@@ -756,7 +756,7 @@ bool hf_acquire_take_earlier_grant(struct hf_op *op,
     struct hf_holder who;
     const struct hf_record *found = find_grant(op, seen, &who);
 
-    if (!found || !hf_policy_owns(op, who.session))
+    if (!found || !hf_access_owns(op, who.session))
         return false;
     if (strcmp(who.session, op->u.acquire.session.id) == 0)
         hf_acquire_granted(op, found->changed);

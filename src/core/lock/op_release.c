@@ -21,7 +21,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/freeze.h"
 #include "core/age.h"
 #include "core/epoch/seal.h"
@@ -398,7 +398,7 @@ static void release_start(struct hf_op *op)
     release->session = request->session;
     release->lease = request->session.lease;
     release->last = request->in.hold.last;
-    if (!hf_policy_has_valid_key(op))
+    if (!hf_access_has_valid_key(op))
         return;
     if (hf_result_is_valid(&request->in.hold.result))
         release->run.result = request->in.hold.result;
@@ -429,7 +429,7 @@ static void not_held(struct hf_op *op)
         why = "the token is not that of the hold";
     hf_trace(op, "nothing was changed: %s", why);
 
-    if (request && who && hf_policy_shows(op, op->u.release.hold.key)) {
+    if (request && who && hf_access_shows(op, op->u.release.hold.key)) {
         request->out.records.infos =
             calloc(1, sizeof(*request->out.records.infos));
         if (request->out.records.infos &&
@@ -485,7 +485,7 @@ static void handle_conflict(struct hf_op *op)
 static bool may_release(const struct hf_op *op, const struct hf_holder *who)
 {
     return strcmp(who->session, op->u.release.session.id) == 0 ||
-           hf_policy_owns(op, who->session);
+           hf_access_owns(op, who->session);
 }
 
 /*

@@ -19,7 +19,7 @@
  */
 #include <string.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/force.h"
 #include "core/epoch/seal.h"
 #include "core/memo.h"
@@ -70,7 +70,7 @@ static hf_lease_id *find_revoked(const struct hf_op *op)
 /* If an advance has ended the session, answer LOST and return false. */
 static bool require_current_epoch(struct hf_op *op)
 {
-    if (!hf_policy_has_outlived_epoch(op->core, op->request->session.id))
+    if (!hf_access_has_outlived_epoch(op->core, op->request->session.id))
         return true;
     hf_trace(op, "lost: the epoch has been advanced");
     hf_op_finish(op, HF_ANSWER_LOST);
@@ -231,7 +231,7 @@ static void handle_read(struct hf_op *op)
     }
     if (!session &&
         (request->session.revision != 0 ||
-         hf_policy_is_of_earlier_epoch(op->core, request->session.id))) {
+         hf_access_is_of_earlier_epoch(op->core, request->session.id))) {
         hf_trace(op, "lost: the session record is gone");
         hf_op_finish(op, HF_ANSWER_LOST);
         return;

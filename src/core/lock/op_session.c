@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/hex.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/epoch/seal.h"
 #include "core/op.h"
 
@@ -23,7 +23,7 @@ static void open_start(struct hf_op *op)
         hf_op_end(op);
         return;
     }
-    class = hf_policy_class(op);
+    class = hf_access_class(op);
     in = &op->request->in.open;
 
     /* In an arbiter the session id contains the epoch, so the epoch must be
@@ -63,7 +63,7 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     if (op->core->options.in_arbiter) {
-        hf_policy_make_session_id(op, store->lease, op->u.open_ttl_ms,
+        hf_access_make_session_id(op, store->lease, op->u.open_ttl_ms,
                                   request->session.id);
     } else {
         hf_hex_number(store->lease, 16, request->session.id);

@@ -20,7 +20,7 @@
 #include <string.h>
 
 #include "base/hex.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/freeze.h"
 #include "core/epoch/seal.h"
 #include "core/lock/acquire.h"
@@ -85,7 +85,7 @@ void hf_wait_enqueue(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    if (!hf_policy_allows_here(op))
+    if (!hf_access_allows_here(op))
         return;
     if (!acquire->waiter)
         acquire->waiter = hf_queues_add(&op->core->queues, op->request->key);
@@ -618,7 +618,7 @@ void hf_wait_left(struct hf_op *op)
         return;
     }
     if (revision &&
-        hf_policy_has_outlived_epoch(op->core, acquire->session.id)) {
+        hf_access_has_outlived_epoch(op->core, acquire->session.id)) {
         /* An advance has overtaken the answer. The client can ask again. */
         hf_acquire_lost(op);
         return;

@@ -19,7 +19,7 @@
  */
 #include <string.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/op.h"
 
 enum { START, LEASE, PUT, RELEASE };
@@ -48,9 +48,9 @@ static void put_record(struct hf_op *op)
 
 static void withdraw_start(struct hf_op *op)
 {
-    if (!hf_policy_has_valid_key(op))
+    if (!hf_access_has_valid_key(op))
         return;
-    hf_policy_make_grant_id(op, op->request->in.hold.grant,
+    hf_access_make_grant_id(op, op->request->in.hold.grant,
                             op->u.withdraw.grant);
     hf_path_of_withdrawal(op->u.withdraw.path, op->u.withdraw.grant);
     hf_op_paths(op, op->request->key, NULL, op->u.withdraw.grant);
@@ -110,7 +110,7 @@ static void release_stray_hold(struct hf_op *op)
     if (op->request->in.hold.token || !hold ||
         hf_record_decode_holder(hold->value, &who, NULL) ||
         memcmp(who.grant, op->u.withdraw.grant, HF_GRANT_ID_SIZE) != 0 ||
-        !hf_policy_owns(op, who.session)) {
+        !hf_access_owns(op, who.session)) {
         finish(op);
         return;
     }

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/op.h"
 
 static void describe_start(struct hf_op *op)
 {
-    const struct hf_class *class = hf_policy_class(op);
+    const struct hf_class *class = hf_access_class(op);
 
     if (!class)
         return;
@@ -60,7 +60,7 @@ static void list_start(struct hf_op *op)
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
         struct hf_risk_out *out = &request->out.risks;
-        bool is_shown = hf_policy_shows_class(op, class);
+        bool is_shown = hf_access_shows_class(op, class);
 
         out->more |= !is_shown;
         if (request->kind == HF_REQUEST_RISK &&

@@ -9,7 +9,7 @@
 
 #include "api/page.h"
 #include "api/refusals.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/force.h"
 #include "core/age.h"
 #include "core/epoch/seal.h"
@@ -115,7 +115,7 @@ static void list_refused(struct hf_op *op)
          * "a-b" sorts after "a", but "a-b//" sorts before "a//".
          */
         snprintf(cursor, sizeof(cursor), "%s//", out->infos[i].key);
-        if (hf_policy_shows(op, out->infos[i].key) &&
+        if (hf_access_shows(op, out->infos[i].key) &&
             strcmp(cursor, request->in.list.after) > 0)
             out->infos[shown++] = out->infos[i];
     }
@@ -157,7 +157,7 @@ static uint32_t waiters_to_show(const struct hf_op *op)
 
 static void show_start(struct hf_op *op)
 {
-    if (!hf_policy_has_valid_key(op) || !hf_policy_allows_read(op) ||
+    if (!hf_access_has_valid_key(op) || !hf_access_allows_read(op) ||
         !hf_seal_require_known(op))
         return;
     hf_op_paths(op, op->request->key, NULL, NULL);
@@ -228,7 +228,7 @@ static bool add_record(struct hf_op *op, const struct hf_record *record)
         hf_op_fail_with(op, &error);
         return false;
     }
-    if (err || !hf_policy_shows(op, info->key))
+    if (err || !hf_access_shows(op, info->key))
         return true;
     hf_since_age(op->core, info);
     info->revoked = op->core->options.in_arbiter && !ended &&
@@ -278,7 +278,7 @@ static bool finish_page(struct hf_op *op)
     }
     /* Use the store's totals only if the client may see all keys. Otherwise
      * they would reveal that hidden keys exist. */
-    if (!in->ended && !in->after[0] && hf_policy_shows(op, NULL))
+    if (!in->ended && !in->after[0] && hf_access_shows(op, NULL))
         set_counts(op, READ_COUNTS);
     else if (!in->ended)
         hf_page_count(out);

@@ -7,14 +7,14 @@
 #include <string.h>
 
 #include "api/run.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/op.h"
 
 static bool shows_row(const struct hf_op *op, const struct hf_audit_row *row)
 {
     if (row->kind == HF_ROW_POLICY)
-        return hf_policy_shows_rules(op);
-    return hf_policy_shows(op, row->key);
+        return hf_access_shows_rules(op);
+    return hf_access_shows(op, row->key);
 }
 
 static void remove_hidden(const struct hf_op *op, struct hf_trail_out *out)
@@ -27,10 +27,10 @@ static void remove_hidden(const struct hf_op *op, struct hf_trail_out *out)
         if (shows_row(op, &out->rows[i]))
             memmove(&out->rows[rows++], &out->rows[i], sizeof(*out->rows));
     for (size_t i = 0; i < out->run_count; i++)
-        if (hf_policy_shows(op, out->runs[i].key))
+        if (hf_access_shows(op, out->runs[i].key))
             memmove(&out->runs[runs++], &out->runs[i], sizeof(*out->runs));
     for (size_t i = 0; i < out->job_count; i++)
-        if (hf_policy_shows(op, out->jobs[i].key))
+        if (hf_access_shows(op, out->jobs[i].key))
             memmove(&out->jobs[jobs++], &out->jobs[i], sizeof(*out->jobs));
     out->row_count = rows;
     out->run_count = runs;
@@ -49,11 +49,11 @@ static void trail_start(struct hf_op *op)
      * Otherwise the answer's flag `more` (further pages exist) would show
      * whether any hidden key has that prefix, and a client could guess a hidden
      * key letter by letter. */
-    if (!hf_policy_allows_read(op))
+    if (!hf_access_allows_read(op))
         return;
     remove_hidden(op, &request->out.trail);
     request->out.trail.hides =
-        !request->exact_key && !hf_policy_shows_all(op, request->key);
+        !request->exact_key && !hf_access_shows_all(op, request->key);
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 

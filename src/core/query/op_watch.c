@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "api/page.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/admin/action.h"
 #include "core/admin/force.h"
 #include "core/memo.h"
@@ -91,7 +91,7 @@ static void watch_on(struct hf_op *op, uint64_t after)
 
 static void watch_start(struct hf_op *op)
 {
-    if (!op->request->exact_key || hf_policy_has_valid_key(op))
+    if (!op->request->exact_key || hf_access_has_valid_key(op))
         watch_on(op, op->request->in.watch.after);
 }
 
@@ -484,8 +484,8 @@ static enum hf_err decode_change(struct hf_core *core,
 static bool may_see(const struct hf_op *op, const struct seen *seen)
 {
     if (seen->force_kind == HF_EVENT_POLICY)
-        return hf_policy_shows_rules(op);
-    return hf_policy_shows(op, seen->info.key);
+        return hf_access_shows_rules(op);
+    return hf_access_shows(op, seen->info.key);
 }
 
 /*

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Decides whether a request is allowed, by the rules of its class and the
- * identity of its client; see core/access/policy.h. Also makes and checks the
+ * identity of its client; see core/access/access.h. Also makes and checks the
  * session ids and grant ids of an arbiter.
  *
  * A class lists the clients that may use it (`allow`) and its operators. It may
@@ -14,7 +14,7 @@
 #include "base/array.h"
 #include "base/duration.h"
 #include "base/hex.h"
-#include "core/access/policy.h"
+#include "core/access/access.h"
 #include "core/access/quota.h"
 #include "core/admin/freeze.h"
 #include "core/epoch/seal.h"
@@ -97,7 +97,7 @@ static bool is_genuine(const struct hf_core *core,
     return strcmp(id, session) == 0;
 }
 
-void hf_policy_make_session_id(const struct hf_op *op, hf_lease_id lease,
+void hf_access_make_session_id(const struct hf_op *op, hf_lease_id lease,
                                int64_t ttl_ms, char id[HF_SESSION_ID_SIZE])
 {
     make_session_id(op->core, op->request, lease, ttl_level(ttl_ms),
@@ -111,20 +111,20 @@ bool hf_core_has_session(const struct hf_core *core,
                       request->session.id);
 }
 
-bool hf_policy_is_of_earlier_epoch(const struct hf_core *core,
+bool hf_access_is_of_earlier_epoch(const struct hf_core *core,
                                    const char *session)
 {
     return core->options.in_arbiter && epoch_of(session) < core->seal.epoch;
 }
 
-bool hf_policy_has_outlived_epoch(const struct hf_core *core,
+bool hf_access_has_outlived_epoch(const struct hf_core *core,
                                   const char *session)
 {
     return !core->options.traits.keeps_epoch &&
-           hf_policy_is_of_earlier_epoch(core, session);
+           hf_access_is_of_earlier_epoch(core, session);
 }
 
-void hf_policy_make_grant_id(const struct hf_op *op,
+void hf_access_make_grant_id(const struct hf_op *op,
                              const uint8_t asked[HF_GRANT_ID_SIZE],
                              uint8_t grant[HF_GRANT_ID_SIZE])
 {
@@ -152,7 +152,7 @@ void hf_policy_make_grant_id(const struct hf_op *op,
     }
 }
 
-void hf_policy_set_identity(const struct hf_op *op, struct hf_holder *who)
+void hf_access_set_identity(const struct hf_op *op, struct hf_holder *who)
 {
     const struct hf_caller *caller = &op->request->caller;
 
@@ -166,7 +166,7 @@ static bool is_on_socket(const char *identity)
     return strncmp(identity, "unix:", strlen("unix:")) == 0;
 }
 
-void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records)
+void hf_access_mark_foreign(const struct hf_op *op, struct hf_records *records)
 {
     const char *ours = op->request->caller.identity;
 
@@ -182,7 +182,7 @@ void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records)
     }
 }
 
-bool hf_policy_owns(const struct hf_op *op, const char *session)
+bool hf_access_owns(const struct hf_op *op, const char *session)
 {
     hf_lease_id lease;
 
@@ -211,7 +211,7 @@ static bool owns_session(struct hf_op *op)
     return false;
 }
 
-const struct hf_class *hf_policy_find_class(const struct hf_core *core,
+const struct hf_class *hf_access_find_class(const struct hf_core *core,
                                             const char *name)
 {
     for (size_t i = 0; i < core->classes->count; i++) {
@@ -221,10 +221,10 @@ const struct hf_class *hf_policy_find_class(const struct hf_core *core,
     return NULL;
 }
 
-const struct hf_class *hf_policy_class(struct hf_op *op)
+const struct hf_class *hf_access_class(struct hf_op *op)
 {
     const char *name = op->request->class_name;
-    const struct hf_class *class = hf_policy_find_class(op->core, name);
+    const struct hf_class *class = hf_access_find_class(op->core, name);
 
     if (!class)
         hf_op_fail(op, HF_ERR_CONFIG, "unknown class \"%.64s\"", name);
@@ -268,10 +268,10 @@ static const struct hf_class *find_reserver(const struct hf_core *core,
     return NULL;
 }
 
-bool hf_policy_may_lock(const struct hf_op *op, const char *class_name,
+bool hf_access_may_lock(const struct hf_op *op, const char *class_name,
                         const char *key)
 {
-    const struct hf_class *class = hf_policy_find_class(op->core, class_name);
+    const struct hf_class *class = hf_access_find_class(op->core, class_name);
 
     return class && admits_client(op, class) &&
            !find_reserver(op->core, class, key) &&
@@ -309,7 +309,7 @@ static bool allows_key(struct hf_op *op, const struct hf_class *class)
     return !reserver;
 }
 
-bool hf_policy_shows_class(const struct hf_op *op, const struct hf_class *class)
+bool hf_access_shows_class(const struct hf_op *op, const struct hf_class *class)
 {
     const char *names =
         op->request->caller.names ? op->request->caller.names : "";
@@ -319,7 +319,7 @@ bool hf_policy_shows_class(const struct hf_op *op, const struct hf_class *class)
            hf_names_match(class->operators, names);
 }
 
-bool hf_policy_shows(const struct hf_op *op, const char *key)
+bool hf_access_shows(const struct hf_op *op, const char *key)
 {
     const struct hf_core_classes *classes = op->core->classes;
     bool is_hidden = false;
@@ -332,7 +332,7 @@ bool hf_policy_shows(const struct hf_op *op, const char *key)
         if (!class->reserves[0] ||
             (key && !hf_names_match(class->reserves, key)))
             continue;
-        if (!hf_policy_shows_class(op, class))
+        if (!hf_access_shows_class(op, class))
             is_hidden = true;
         else if (key)
             return true;
@@ -340,15 +340,15 @@ bool hf_policy_shows(const struct hf_op *op, const char *key)
     return !is_hidden;
 }
 
-bool hf_policy_shows_rules(const struct hf_op *op)
+bool hf_access_shows_rules(const struct hf_op *op)
 {
     for (size_t i = 0; i < op->core->classes->count; i++)
-        if (!hf_policy_shows_class(op, op->core->classes->list[i]))
+        if (!hf_access_shows_class(op, op->core->classes->list[i]))
             return false;
     return true;
 }
 
-bool hf_policy_has_valid_key(struct hf_op *op)
+bool hf_access_has_valid_key(struct hf_op *op)
 {
     struct hf_error error;
 
@@ -358,9 +358,9 @@ bool hf_policy_has_valid_key(struct hf_op *op)
     return false;
 }
 
-bool hf_policy_allows_read(struct hf_op *op)
+bool hf_access_allows_read(struct hf_op *op)
 {
-    if (hf_policy_shows(op, op->request->key))
+    if (hf_access_shows(op, op->request->key))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "this key is reserved for a class that does not name you "
@@ -370,7 +370,7 @@ bool hf_policy_allows_read(struct hf_op *op)
 
 static bool is_operator(const struct hf_op *op, const char *class_name)
 {
-    const struct hf_class *class = hf_policy_find_class(op->core, class_name);
+    const struct hf_class *class = hf_access_find_class(op->core, class_name);
     const char *operators =
         class && class->operators[0] ? class->operators : "unix:0";
 
@@ -405,7 +405,7 @@ static struct caller_name display_name(const struct hf_caller *caller)
     return name;
 }
 
-bool hf_policy_is_any_operator(const struct hf_op *op)
+bool hf_access_is_any_operator(const struct hf_op *op)
 {
     for (size_t i = 0; i < op->core->classes->count; i++) {
         if (is_operator(op, op->core->classes->list[i]->name))
@@ -436,23 +436,23 @@ static enum reach reach_of(const struct hf_class *class, const char *prefix)
     return reach;
 }
 
-bool hf_policy_shows_all(const struct hf_op *op, const char *prefix)
+bool hf_access_shows_all(const struct hf_op *op, const char *prefix)
 {
     const struct hf_core_classes *classes = op->core->classes;
 
     for (size_t i = 0; i < classes->count; i++) {
         if (reach_of(classes->list[i], prefix) == SOME &&
-            !hf_policy_shows_class(op, classes->list[i]))
+            !hf_access_shows_class(op, classes->list[i]))
             return false;
     }
-    return hf_policy_shows(op, prefix);
+    return hf_access_shows(op, prefix);
 }
 
 /*
  * A freeze stops new grants of the keys below a prefix. To set or lift one, the
  * client must be an operator of every class whose jobs the freeze could stop.
  */
-bool hf_policy_allows_freeze(struct hf_op *op)
+bool hf_access_allows_freeze(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const struct hf_request *request = op->request;
@@ -479,9 +479,9 @@ bool hf_policy_allows_freeze(struct hf_op *op)
     return true;
 }
 
-bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name)
+bool hf_access_is_fenced(const struct hf_op *op, const char *class_name)
 {
-    const struct hf_class *class = hf_policy_find_class(op->core, class_name);
+    const struct hf_class *class = hf_access_find_class(op->core, class_name);
 
     return class && class->fenced;
 }
@@ -492,7 +492,7 @@ bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name)
  * belongs to. Otherwise one person could ask under an unknown identity, and
  * then approve the request.
  */
-bool hf_policy_allows_person(struct hf_op *op)
+bool hf_access_allows_person(struct hf_op *op)
 {
     if (!op->core->options.in_arbiter)
         hf_op_fail(op, HF_ERR_USAGE,
@@ -511,7 +511,7 @@ bool hf_policy_allows_person(struct hf_op *op)
 
 static void refuse_force(struct hf_op *op, const char *class_name)
 {
-    const struct hf_class *class = hf_policy_find_class(op->core, class_name);
+    const struct hf_class *class = hf_access_find_class(op->core, class_name);
     struct caller_name name = display_name(&op->request->caller);
 
     if (class && class->operators[0])
@@ -527,7 +527,7 @@ static void refuse_force(struct hf_op *op, const char *class_name)
                    class_name, name.text, class_name);
 }
 
-bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
+bool hf_access_allows_force(struct hf_op *op, const struct hf_force *force)
 {
     const struct hf_request *request = op->request;
 
@@ -665,7 +665,7 @@ static bool allows_owner(struct hf_op *op)
  * may retire any job, whatever the classes say, so that it can clean up after a
  * host or a class that no longer exists.
  */
-bool hf_policy_may_retire_any(const struct hf_op *op)
+bool hf_access_may_retire_any(const struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     bool is_reserved = false, is_of_reserver = false, is_of_any = false;
@@ -684,20 +684,20 @@ bool hf_policy_may_retire_any(const struct hf_op *op)
 }
 
 /*
- * A client for which hf_policy_may_retire_any is true always passes this check.
+ * A client for which hf_access_may_retire_any is true always passes this check.
  * Any other client passes only if some class allows it to lock the key, and the
  * key is not below another identity's local/IDENTITY/.
  */
-bool hf_policy_allows_forget(struct hf_op *op)
+bool hf_access_allows_forget(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const struct hf_request *request = op->request;
     const char *names = request->caller.names ? request->caller.names : "";
     bool is_reserved = false, is_allowed = false;
 
-    if (!hf_policy_has_valid_key(op))
+    if (!hf_access_has_valid_key(op))
         return false;
-    if (hf_policy_may_retire_any(op))
+    if (hf_access_may_retire_any(op))
         return true;
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
@@ -720,7 +720,7 @@ bool hf_policy_allows_forget(struct hf_op *op)
 
 static bool allows_lock(struct hf_op *op, const struct hf_class *class)
 {
-    return hf_policy_has_valid_key(op) && allows_mode(op, class) &&
+    return hf_access_has_valid_key(op) && allows_mode(op, class) &&
            allows_wait(op, class) && allows_slot(op, class) &&
            allows_key(op, class) && allows_owner(op) &&
            allows_lease(op, class) && allows_tier(op, class);
@@ -735,7 +735,7 @@ static bool allows_now(struct hf_op *op, const struct hf_class *class)
 {
     struct hf_error error;
 
-    if (!hf_seal_require_open(op) || !hf_policy_allows_here(op))
+    if (!hf_seal_require_open(op) || !hf_access_allows_here(op))
         return false;
     if (hf_freeze_check(op, &error)) {
         hf_op_fail_with(op, &error);
@@ -756,7 +756,7 @@ static bool allows_notifier(struct hf_op *op, const struct hf_class *class)
            allows_lease(op, class);
 }
 
-bool hf_policy_admits(struct hf_op *op)
+bool hf_access_admits(struct hf_op *op)
 {
     const struct hf_request_row *row = hf_request_row(op->request);
     const struct hf_class *class;
@@ -765,7 +765,7 @@ bool hf_policy_admits(struct hf_op *op)
         return false;
     if (!row->names_class || row->rules == HF_RULES_CLASS)
         return true;
-    class = hf_policy_class(op);
+    class = hf_access_class(op);
     if (!class || !(is_notifier(op->request) || allows_client(op, class)))
         return false;
     if (row->rules == HF_RULES_SESSION)
@@ -806,14 +806,14 @@ static bool is_outdated(const struct hf_op *op, const struct hf_class *class)
     return asked->digest && asked->digest != hf_class_digest(class);
 }
 
-bool hf_policy_still_allows(struct hf_op *op)
+bool hf_access_still_allows(struct hf_op *op)
 {
-    const struct hf_class *class = hf_policy_class(op);
+    const struct hf_class *class = hf_access_class(op);
 
     if (!class)
         return false;
-    if (hf_stamp_outdates(&op->core->seal.stamp, op->core->classes->at_ms,
-                          class->name))
+    if (hf_policy_barrier_outdates(&op->core->seal.barrier,
+                                   op->core->classes->at_ms, class->name))
         hf_op_fail(
             op, HF_ERR_SUSPENDED,
             "class %s is being changed by lockctl policy apply; try again",
@@ -829,9 +829,9 @@ bool hf_policy_still_allows(struct hf_op *op)
     return false;
 }
 
-bool hf_policy_allows_here(struct hf_op *op)
+bool hf_access_allows_here(struct hf_op *op)
 {
     return allows_cluster(op) &&
            (op->request->kind != HF_REQUEST_ACQUIRE ||
-            !op->core->options.in_arbiter || hf_policy_still_allows(op));
+            !op->core->options.in_arbiter || hf_access_still_allows(op));
 }

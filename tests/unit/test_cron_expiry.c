@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests what an arbiter concludes when hosts stop listing jobs
- * (core/cron/review.h). */
+ * (core/cron/cron_expiry.h). */
 #include <stdio.h>
 #include <string.h>
 

@@ -12,8 +12,8 @@
  * no alarm. The result is in the store, so a restart ends none. Private to the
  * core.
  */
-#ifndef HF_CORE_REVIEW_H
-#define HF_CORE_REVIEW_H
+#ifndef HF_CORE_CRON_EXPIRY_H
+#define HF_CORE_CRON_EXPIRY_H
 
 #include "base/time.h"
 
@@ -21,6 +21,6 @@ struct hf_core;
 
 /* Start a review if one is due. The index of jobs must be current. `served_for`
  * is how long the store has served without an outage. */
-void hf_cron_review(struct hf_core *core, struct hf_duration served_for);
+void hf_cron_expire(struct hf_core *core, struct hf_duration served_for);
 
 #endif
