@@ -214,8 +214,7 @@ AS_IF([test "$with_arbiter" != no], [
     AS_IF([test "$enable_sanitizer" = no],
           [HF_LIBRARY([JEMALLOC_LIBS], [-ljemalloc], [jemalloc/jemalloc.h], [mallctl],
                       [libjemalloc-dev], [--without-arbiter])])])
-AM_CONDITIONAL([HAVE_OPENSSL], [test "$with_arbiter" != no])
-AM_CONDITIONAL([HAVE_ETCD], [test "$with_arbiter" != no])
+AM_CONDITIONAL([BUILD_ARBITER], [test "$with_arbiter" != no])
 
 # The line editor of "lockctl shell" is GNU readline (licence: GPL 3).
 AS_IF([test "$with_readline" != no],

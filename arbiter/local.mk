@@ -12,7 +12,7 @@ obj_libhf_node_a_DEPENDENCIES = $(obj_libhf_node_a_LIBADD)
 $(obj_libhf_node_a_LIBADD): config.status
 CLEANFILES += obj/page.c
 
-if HAVE_OPENSSL
+if BUILD_ARBITER
 noinst_LIBRARIES += obj/libhf_net.a
 obj_libhf_net_a_SOURCES =
 obj_libhf_net_a_LIBADD = $(call objects,arbiter/net/*.c)

@@ -12,7 +12,7 @@
 #define SEE_LOST_SERVERS "see \"The lost servers come back\" in operations.md"
 
 enum {
-    MEETING_SHOWN_MS = 24 * 60 * 60 * 1000,
+    SPLIT_BRAIN_SHOWN_MS = 24 * 60 * 60 * 1000,
     SPACE_PERCENT = 60, /* new locks are refused at 80 % */
     /* etcd keeps old revisions for five minutes, so a trail that lags by more
      * than that loses changes. The alert takes three of them. */
@@ -173,11 +173,12 @@ static void check_members(const struct shard *shard, struct hf_health *health)
     }
 }
 
-static void check_meeting(const struct shard *shard, struct hf_health *health)
+static void check_split_brain(const struct shard *shard,
+                              struct hf_health *health)
 {
     int64_t met_at_ms = shard_traits(shard)->status->met_at_ms;
 
-    if (met_at_ms && health->now_ms - met_at_ms < MEETING_SHOWN_MS)
+    if (met_at_ms && health->now_ms - met_at_ms < SPLIT_BRAIN_SHOWN_MS)
         hf_health_add(health, "members", shard->config.name, HF_CHECK_WARNING,
                       SEE_LOST_SERVERS,
                       "within the last day, servers that a restore had left "
@@ -387,7 +388,7 @@ enum hf_err checks_run(const struct arbiter_node *node,
         if (node->context.is_on_etcd) {
             check_move(shard, node->context.now, health);
             check_members(shard, health);
-            check_meeting(shard, health);
+            check_split_brain(shard, health);
             check_redundancy(shard, health);
             check_space(shard, health);
             check_etcd_certificates(shard, health);

@@ -43,7 +43,7 @@ enum hf_err members_open(struct members *members, const char *authority,
     enum hf_err err = hf_tls_ca_sign(authority, NULL, &ca, &client, error);
 
     hf_buf_init(&members->servers, ARBITER_LIST_MAX);
-    hf_buf_init(&members->strays, ARBITER_LIST_MAX);
+    hf_buf_init(&members->split_off, ARBITER_LIST_MAX);
     hf_buf_init(&members->output, TEXT_MAX);
     if (!err &&
         (!pass_pem("ETCDCTL_CACERT", &ca) ||
@@ -64,7 +64,7 @@ void members_close(struct members *members)
             (void)poll(NULL, 0, 20);
     }
     hf_buf_clear(&members->servers);
-    hf_buf_clear(&members->strays);
+    hf_buf_clear(&members->split_off);
     hf_buf_clear(&members->output);
 }
 
@@ -81,10 +81,10 @@ static bool next_name(const char **list, char to[MEMBER_NAME_SIZE])
     return true;
 }
 
-bool members_is_stray(const struct members *members, const char *name)
+bool members_is_split_off(const struct members *members, const char *name)
 {
-    return members->strays.size &&
-           hf_word_index(members->strays.data, ",", name) >= 0;
+    return members->split_off.size &&
+           hf_word_index(members->split_off.data, ",", name) >= 0;
 }
 
 static enum hf_err choose_endpoints(const struct members *members,
@@ -96,14 +96,14 @@ static enum hf_err choose_endpoints(const struct members *members,
     bool is_set;
 
     while (next_name(&names, name)) {
-        if (!members_is_stray(members, name))
+        if (!members_is_split_off(members, name))
             (void)hf_buf_printf(&urls, "%shttps://%s:2379",
                                 urls.size ? "," : "", name);
     }
-    if (!urls.size && members->strays.size)
+    if (!urls.size && members->split_off.size)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "etcd on %s is a cluster of its own",
-                            members->strays.data);
+                            members->split_off.data);
     is_set = urls.size && !setenv("ETCDCTL_ENDPOINTS", urls.data, 1) &&
              !setenv("ETCDCTL_COMMAND_TIMEOUT", server ? "2s" : "10s", 1);
     hf_buf_clear(&urls);
@@ -155,20 +155,23 @@ static enum hf_err read_members(struct members *members, const char *server,
     return HF_ERR_OK;
 }
 
-enum hf_err members_find_strays(struct members *members, struct hf_error *error)
+enum hf_err members_find_split_brain(struct members *members,
+                                     struct hf_error *error)
 {
     const char *names = members->servers.data;
-    struct hf_buf *strays = &members->strays;
+    struct hf_buf *split_off = &members->split_off;
     char name[MEMBER_NAME_SIZE];
 
     if (!names || !strchr(names, ','))
         return HF_ERR_OK;
     while (next_name(&names, name)) {
         if (!read_members(members, name, error) && members->count == 1)
-            (void)hf_buf_printf(strays, "%s%s", strays->size ? "," : "", name);
+            (void)hf_buf_printf(split_off, "%s%s", split_off->size ? "," : "",
+                                name);
     }
-    return strays->failed ? hf_error_set(error, HF_ERR_NOMEM, "out of memory")
-                          : HF_ERR_OK;
+    return split_off->failed
+               ? hf_error_set(error, HF_ERR_NOMEM, "out of memory")
+               : HF_ERR_OK;
 }
 
 enum hf_err members_list(struct members *members, struct hf_error *error)

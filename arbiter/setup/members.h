@@ -27,9 +27,9 @@ struct members {
     struct member at[MEMBERS_MAX]; /* from the last members_list */
     size_t count;
     struct hf_buf servers; /* the names of those to ask, separated by commas */
-    struct hf_buf strays;  /* likewise, from members_find_strays */
-    struct hf_buf output;  /* of the last etcdctl */
-    pid_t locker;          /* the process of members_lock, or 0 */
+    struct hf_buf split_off; /* likewise, from members_find_split_brain */
+    struct hf_buf output;    /* of the last etcdctl */
+    pid_t locker;            /* the process of members_lock, or 0 */
 };
 
 /* Prepare to use etcd with a certificate from `authority`, which is etcd's CA
@@ -49,10 +49,10 @@ enum hf_err members_list(struct members *members, struct hf_error *error);
 /* Find those of `servers` whose etcd is a cluster of its own. They are not
  * asked any more, and count as not answering. Call this before members_list.
  * Error: NOMEM. */
-enum hf_err members_find_strays(struct members *members,
-                                struct hf_error *error);
-/* Has members_find_strays found this server? */
-bool members_is_stray(const struct members *members, const char *name);
+enum hf_err members_find_split_brain(struct members *members,
+                                     struct hf_error *error);
+/* Has members_find_split_brain found this server? */
+bool members_is_split_off(const struct members *members, const char *name);
 /* Return the member `name`, in any case of letters, or NULL. */
 const struct member *members_find(const struct members *members,
                                   const char *name);

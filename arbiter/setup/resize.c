@@ -52,7 +52,8 @@ static enum hf_err connect_etcd(struct resize *resize, struct hf_error *error)
         return error->code;
     if (!servers_load(resize->options, &members->servers))
         (void)hf_buf_add_str(&members->servers, own.name);
-    if (members_find_strays(members, error) || members_list(members, error))
+    if (members_find_split_brain(members, error) ||
+        members_list(members, error))
         return hf_error_wrap(
             error, "no majority of the servers answers, so nothing was "
                    "changed; start them, or see \"Restore\" in operations.md");
@@ -96,7 +97,7 @@ static enum hf_err plan_servers(struct resize *resize,
         const char *name = members->at[i].name;
 
         /* The new server would ask it for the members, and could join it. */
-        if (members_is_stray(members, name))
+        if (members_is_split_off(members, name))
             return hf_error_set(
                 error, HF_ERR_UNAVAILABLE,
                 "etcd on %s is a cluster of its own, so nothing was changed; "

@@ -10,7 +10,7 @@ src_store_libhf_sqlite_a_LIBADD = $(call objects,src/store/sqlite/*.c)
 
 # The store on etcd, with the C files that protoc-c generates. Those are in the release
 # tarball, so that only those who change etcd.proto need protoc-c.
-if HAVE_ETCD
+if BUILD_ARBITER
 noinst_LIBRARIES += src/store/libhf_etcd.a
 # etcd.pb-c.h is in the build directory or, in a tarball, among the sources.
 ETCD_INCLUDES = -Isrc/store/etcd -idirafter $(top_srcdir)/src/store/etcd

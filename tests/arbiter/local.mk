@@ -2,7 +2,7 @@
 # The suite "arbiter" tests the daemon as operators and clients see it, with one subject per
 # .bats file.
 EXTRA_DIST += tests/arbiter
-if HAVE_OPENSSL
+if BUILD_ARBITER
 SUITES += arbiter
 suite_arbiter = tests/arbiter $(patsubst %,tests/cli/through-arbiter:tests/cli/%.bats,\
 	lockrun_environment lockrun_exit lockctl_ls lockctl_queue)

@@ -31,7 +31,7 @@ EXTRA_DIST += tests/bench/history
 EXTRA_DIST += tests/bench/jobs
 EXTRA_PROGRAMS += tests/bench/fill_trail
 tests_bench_fill_trail_LDADD = src/audit/libhf_audit.a $(HF_CORE_LIBS) $(SQLITE_LIBS)
-if HAVE_ETCD
+if BUILD_ARBITER
 check_PROGRAMS += tests/bench/cycles
 tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 tests_bench_cycles_LDADD = $(HF_ETCD_LIBS)

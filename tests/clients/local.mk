@@ -2,7 +2,7 @@
 # The suite "clients" runs the conformance suite of docs/protocol.md, and tests the clients
 # for Go and Python.
 EXTRA_DIST += tests/clients clients
-if HAVE_ETCD
+if BUILD_ARBITER
 SUITES += clients
 suite_clients = tests/clients/run tests/clients/packages.bats
 SLOW_SUITES += clients_mutants frameworks

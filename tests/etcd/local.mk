@@ -2,7 +2,7 @@
 # The suite "etcd" tests the store on real etcd clusters; tests/peers/etcd/build provides
 # the programs. The tests that need no cluster are in tests/unit.
 EXTRA_DIST += tests/etcd
-if HAVE_ETCD
+if BUILD_ARBITER
 SUITES += etcd
 suite_etcd = tests/etcd/conform tests/etcd
 needs_etcd = tests/store/conform_etcd tests/store/timekeeper tests/etcd/model/compare

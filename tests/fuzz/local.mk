@@ -4,7 +4,7 @@
 # make the target fuzz-programs in a build with sanitizers.
 EXTRA_DIST += tests/fuzz/run tests/fuzz/guided tests/fuzz/corpus \
 	$(wildcard $(top_srcdir)/tests/fuzz/*.[ch])
-if HAVE_ETCD
+if BUILD_ARBITER
 SUITES += fuzz
 suite_fuzz = tests/fuzz/run
 

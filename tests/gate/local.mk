@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The suite "gate" runs real clusters under faults; see docs/gate.md.
 EXTRA_DIST += tests/gate
-if HAVE_ETCD
+if BUILD_ARBITER
 SUITES += gate
 suite_gate = tests/gate/check
 SLOW_SUITES += gate_mutants proofs

@@ -2,7 +2,7 @@
 # The suite "network" tests the installed tools and library with faulty name servers,
 # proxies and dead addresses.
 EXTRA_DIST += tests/network
-if HAVE_OPENSSL
+if BUILD_ARBITER
 SLOW_SUITES += network
 suite_network = tests/network
 endif

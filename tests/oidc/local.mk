@@ -2,7 +2,7 @@
 # The suite "oidc" tests logins with a fake provider, which can also issue invalid tokens.
 # The suite "keycloak" tests lockctl login with a real Keycloak.
 EXTRA_DIST += tests/oidc
-if HAVE_OPENSSL
+if BUILD_ARBITER
 SUITES += oidc
 suite_oidc = tests/oidc
 SLOW_SUITES += keycloak

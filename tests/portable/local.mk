@@ -2,7 +2,7 @@
 # The suite "platforms" runs the portable programs on other systems, and builds the source for
 # other systems. The suite "portable" repeats tests of other suites with the portable programs.
 EXTRA_DIST += tests/portable
-if HAVE_ETCD
+if BUILD_ARBITER
 SLOW_SUITES += platforms portable
 suite_platforms = tests/portable
 

@@ -2,7 +2,7 @@
 # The suite "sanitizers" repeats tests of other suites against an arbiter that is built with
 # sanitizers.
 EXTRA_DIST += tests/sanitizers
-if HAVE_ETCD
+if BUILD_ARBITER
 # CI runs a selection that reaches each part of the daemon, and that prefers hostile input
 # and connections that break.
 SUITES += sanitizers

@@ -25,7 +25,7 @@ tests_store_conform_owner_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_SQLITE_LIBS)
 tests_store_conform_sim_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_SIM_LIBS)
 tests_store_conform_sqlite_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_SQLITE_LIBS)
 
-if HAVE_ETCD
+if BUILD_ARBITER
 check_PROGRAMS += tests/store/conform_etcd tests/store/timekeeper
 tests_store_timekeeper_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 tests_store_timekeeper_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)

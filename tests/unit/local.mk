@@ -179,7 +179,7 @@ EXTRA_DIST += tests/lib/certificates tests/lib/all-checks tests/lib/period.bash 
 	tests/lib/recipe.bash tests/lib/wait.bash tests/lib/webhook tests/lib/with-clock
 
 # The server and TLS, with clients in the same process.
-if HAVE_OPENSSL
+if BUILD_ARBITER
 net_unit_programs = tests/unit/test_arbiter_tool tests/unit/test_net_crowd \
 	tests/unit/test_net_server tests/unit/test_net_tls tests/unit/test_outage
 check_PROGRAMS += $(net_unit_programs)
@@ -257,7 +257,7 @@ tests_unit_test_write_rules_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS) $(JANSSON_LI
 tests_unit_test_row_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 
-if HAVE_ETCD
+if BUILD_ARBITER
 suite_unit += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster
 check_PROGRAMS += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster
 tests_unit_test_etcd_roster_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)

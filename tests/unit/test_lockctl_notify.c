@@ -23,7 +23,7 @@ struct world {
     char last[MESSAGE_BYTES_MAX + 1];
 };
 
-static void survey(struct world *world, enum notify_source source)
+static void poller(struct world *world, enum notify_source source)
 {
     if (world->is_unreadable || !tracker_needs(&world->tracker, source))
         return;
@@ -34,7 +34,7 @@ static void survey(struct world *world, enum notify_source source)
             source, subject.text,       world->state, text.text,
             "look", world->recovery_id, false};
 
-        (void)tracker_see(&world->tracker, &finding);
+        (void)tracker_observe(&world->tracker, &finding);
     }
     tracker_complete(&world->tracker, source);
 }
@@ -51,7 +51,7 @@ static int pass(struct world *world, int seconds)
         tracker_begin(&world->tracker, world->now * INT64_C(1000),
                       world->now / DAY, world->holder);
         for (enum notify_source source = 0; source < SOURCES; source++)
-            survey(world, source);
+            poller(world, source);
         if (!tracker_compose(&world->tracker, "s1", &message))
             continue;
         assert_false(message.text.failed);

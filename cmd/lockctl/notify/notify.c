@@ -21,7 +21,7 @@
 #include "cmd/lockctl/main.h"
 #include "cmd/lockctl/notify/deliver.h"
 #include "cmd/lockctl/notify/election.h"
-#include "cmd/lockctl/notify/survey.h"
+#include "cmd/lockctl/notify/poller.h"
 
 enum { ROUND_PAUSE_MS = 2000, SUMMARY_HOUR = 9, FAILURES_TO_RESIGN = 3 };
 
@@ -35,7 +35,7 @@ struct notifier {
     unsigned failures; /* deliveries in a row that have failed */
     struct election election;
     struct tracker tracker;
-    struct survey survey;
+    struct poller poller;
 };
 
 /* Without the saved address, we could not report an arbiter that has not come
@@ -203,17 +203,17 @@ static enum hf_err run_round(struct notifier *notifier, struct hf_error *error)
         election_resign(&notifier->election);
         tracker_clear(&notifier->tracker);
         notifier->report.undelivered[0] = '\0';
-        notifier->survey.jobs_read_ms = 0;
+        notifier->poller.jobs_read_ms = 0;
         return HF_ERR_OK;
     }
     /* A move between clusters waits for the locks of the moving keys. */
-    if (notifier->survey.is_moving)
+    if (notifier->poller.is_moving)
         election_resign(&notifier->election);
     if (!err)
         holder = elect(notifier);
     tracker_begin(&notifier->tracker, sys->steady(sys).ns / 1000000,
                   summary_day(sys), holder);
-    survey_run(&notifier->survey);
+    poller_run(&notifier->poller);
     if (notifier->tracker.has_failed)
         return hf_error_set(error, HF_ERR_NOMEM,
                             "out of memory for the problems");
@@ -278,7 +278,7 @@ static enum hf_err set_up(struct notifier *notifier, struct hf_error *error)
             "--store=unix:PATH. Without one, use cron's mail or "
             "lockrun --on-failure");
     return hf_remote_connect(&ctl->sys, ctl->transport->name,
-                             &notifier->survey.http, error);
+                             &notifier->poller.http, error);
 }
 
 int lockctl_notify(struct lockctl *ctl)
@@ -286,7 +286,7 @@ int lockctl_notify(struct lockctl *ctl)
     struct notifier notifier = {
         .ctl = ctl,
         .election = {.ctl = ctl, .server = notifier.server},
-        .survey = {.ctl = ctl,
+        .poller = {.ctl = ctl,
                    .server = notifier.server,
                    .tracker = &notifier.tracker},
     };
@@ -296,8 +296,8 @@ int lockctl_notify(struct lockctl *ctl)
     if (!err)
         err = ctl->options.is_test ? send_test(&notifier, &error)
                                    : serve(&notifier, &error);
-    if (notifier.survey.http)
-        notifier.survey.http->ops->close(notifier.survey.http);
+    if (notifier.poller.http)
+        notifier.poller.http->ops->close(notifier.poller.http);
     tracker_clear(&notifier.tracker);
     hf_config_clear(&notifier.config);
     return err ? lockctl_fail(&error) : 0;

@@ -41,9 +41,9 @@ struct tracked {
     int64_t seen_ms;
     int64_t began_ms;
 
-    unsigned int untold; /* problems that have begun since the last message */
-    bool is_told_open;
-    int64_t told_ms;         /* when a new problem was last told */
+    unsigned int unsent; /* problems that have begun since the last message */
+    bool is_sent_open;
+    int64_t sent_ms;         /* when a new problem was last told */
     unsigned int told_count; /* see JOB_FLAP_COUNT */
     char id[];               /* a digit for the source, and then the subject */
 };
@@ -125,7 +125,7 @@ static void free_entry(struct tracked *entry)
 
 static bool is_settled(const struct tracked *entry)
 {
-    return entry->phase == CLOSED && !entry->untold && !entry->is_told_open;
+    return entry->phase == CLOSED && !entry->unsent && !entry->is_sent_open;
 }
 
 static void drop_old_entries(struct tracker *tracker)
@@ -161,18 +161,18 @@ static unsigned int flap_count(const struct tracked *entry)
 /* "Over" must not remain the last word about a problem that lasts. */
 static bool is_muted(const struct tracker *tracker, const struct tracked *entry)
 {
-    if (entry->phase == OPEN && !entry->is_told_open &&
+    if (entry->phase == OPEN && !entry->is_sent_open &&
         tracker->now_ms - entry->began_ms >= LASTING_MS)
         return false;
     return entry->told_count >= flap_count(entry) &&
-           tracker->now_ms - entry->told_ms < FLAP_MS;
+           tracker->now_ms - entry->sent_ms < FLAP_MS;
 }
 
 static void count_problem(const struct tracker *tracker, struct tracked *entry)
 {
-    if (!entry->untold && tracker->now_ms - entry->told_ms >= FLAP_MS)
+    if (!entry->unsent && tracker->now_ms - entry->sent_ms >= FLAP_MS)
         entry->told_count = 0;
-    entry->untold++;
+    entry->unsent++;
 }
 
 /* ---- a round ------------------------------------------------------------- */
@@ -262,7 +262,7 @@ static void see_problem(struct tracker *tracker, struct tracked *entry,
     copy_finding(tracker, entry, finding);
 }
 
-bool tracker_see(struct tracker *tracker, const struct finding *finding)
+bool tracker_observe(struct tracker *tracker, const struct finding *finding)
 {
     struct tracked *entry = find(tracker, finding->source, finding->subject);
 
@@ -282,7 +282,7 @@ bool tracker_see(struct tracker *tracker, const struct finding *finding)
         see_recovery(tracker, entry, finding);
     else
         see_problem(tracker, entry, finding);
-    return entry->untold && !is_muted(tracker, entry);
+    return entry->unsent && !is_muted(tracker, entry);
 }
 
 void tracker_add_output(struct tracker *tracker, const struct finding *finding,
@@ -294,8 +294,8 @@ void tracker_add_output(struct tracker *tracker, const struct finding *finding,
         set_text(tracker, &entry->output, output);
 }
 
-void tracker_see_healthy(struct tracker *tracker, enum notify_source source,
-                         const char *subject)
+void tracker_observe_healthy(struct tracker *tracker, enum notify_source source,
+                             const char *subject)
 {
     struct tracked *entry = find(tracker, source, subject);
 
@@ -333,10 +333,10 @@ static enum section section_of(const struct tracker *tracker,
 {
     if (is_muted(tracker, entry) && !is_summary)
         return UNMENTIONED;
-    if (entry->untold)
+    if (entry->unsent)
         return entry->phase == OPEN ? NEW : BRIEF;
     if (entry->phase != OPEN)
-        return entry->is_told_open && entry->phase == CLOSED ? OVER
+        return entry->is_sent_open && entry->phase == CLOSED ? OVER
                                                              : UNMENTIONED;
     if (!is_summary || !is_responsible(tracker, entry->source))
         return UNMENTIONED;
@@ -347,10 +347,10 @@ static struct phrase remark_on(const struct tracked *entry)
 {
     struct phrase remark = {""};
 
-    if (entry->untold > 1)
+    if (entry->unsent > 1)
         remark = phrase_of("It has begun %u times since its last message.",
-                           entry->untold);
-    if (entry->untold && entry->told_count + 1 >= flap_count(entry))
+                           entry->unsent);
+    if (entry->unsent && entry->told_count + 1 >= flap_count(entry))
         remark = phrase_of("%s%sIt keeps changing, so its next change is told "
                            "in an hour.",
                            remark.text, remark.text[0] ? " " : "");
@@ -367,7 +367,7 @@ static void add_entry(struct message *to, const struct tracked *entry,
         .subject = entry->id + 1,
         .text = section == OVER ? end.text : entry->text,
         .remark = remark.text,
-        .output = entry->untold && entry->output ? entry->output : "",
+        .output = entry->unsent && entry->output ? entry->output : "",
         .command = section == OVER ? "" : entry->command,
     };
 
@@ -446,12 +446,12 @@ void tracker_delivered(struct tracker *tracker)
         enum section section = section_of(tracker, entry, is_summary);
 
         if (section == NEW || section == BRIEF) {
-            entry->untold = 0;
+            entry->unsent = 0;
             entry->told_count++;
-            entry->told_ms = tracker->now_ms;
+            entry->sent_ms = tracker->now_ms;
         }
         if (section == NEW || section == BRIEF || section == OVER)
-            entry->is_told_open = section == NEW;
+            entry->is_sent_open = section == NEW;
     }
     if (is_summary)
         tracker->owes_summary = false;

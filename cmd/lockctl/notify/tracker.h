@@ -4,8 +4,8 @@
  * holdfast-cron(7) has the rules. This module does no I/O and reads no clock.
  *
  * The caller works in rounds. It calls tracker_begin, reports what it can read
- * with tracker_see, and then asks tracker_compose for a message. There is no
- * queue of messages: each is composed from what has not been delivered yet.
+ * with tracker_observe, and then asks tracker_compose for a message. There is
+ * no queue of messages: each is composed from what has not been delivered yet.
  */
 #ifndef LOCKCTL_NOTIFY_TRACKER_H
 #define LOCKCTL_NOTIFY_TRACKER_H
@@ -65,13 +65,13 @@ void tracker_begin(struct tracker *tracker, int64_t now_ms, int day,
 /* Returns whether the findings of this source matter in this round. */
 bool tracker_needs(const struct tracker *tracker, enum notify_source source);
 /* Records a finding. Returns whether the next message will have it as news. */
-bool tracker_see(struct tracker *tracker, const struct finding *finding);
+bool tracker_observe(struct tracker *tracker, const struct finding *finding);
 /* Adds a copy of a job's output to a finding that has been recorded. */
 void tracker_add_output(struct tracker *tracker, const struct finding *finding,
                         const char *output);
 /* Records that the subject has no problem. */
-void tracker_see_healthy(struct tracker *tracker, enum notify_source source,
-                         const char *subject);
+void tracker_observe_healthy(struct tracker *tracker, enum notify_source source,
+                             const char *subject);
 /* Records that this round has seen all findings of the source, so that its
  * other problems are over. Otherwise they stay open. */
 void tracker_complete(struct tracker *tracker, enum notify_source source);

@@ -89,7 +89,7 @@ struct hf_etcd {
      * store in service; see hf_etcd_servers. */
     char member_names[HF_ETCD_SERVERS_SIZE];
     char servers[HF_ETCD_SERVERS_SIZE];
-    /* The URLs that the dialer has as left out; see two_clusters.h. */
+    /* The URLs that the dialer has as left out; see split_brain.h. */
     char left_out[HF_LEFT_OUT_SIZE];
     uint64_t revision; /* the newest revision seen in any answer */
     struct hf_etcd_round round;

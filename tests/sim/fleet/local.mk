@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The simulator of whole fleets. Every .c file here and in ../etcd is built.
 EXTRA_DIST += tests/sim/etcd tests/sim/fleet
-if HAVE_ETCD
+if BUILD_ARBITER
 FLEET_OBJS = $(call objects,tests/sim/etcd/*.c tests/sim/fleet/*.c)
 # The objects of the real `lockctl jobs`. tools.c replaces the rest of lockctl.
 FLEET_TOOLS = $(addprefix obj/cmd/lockctl/,locks/hold.o report/history_reader.o \

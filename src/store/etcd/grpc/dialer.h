@@ -99,7 +99,7 @@ struct hf_dialer {
     int fd;
     struct hf_endpoint_list endpoints; /* always has at least one entry */
     /* The former members that restores have left out. They get no requests,
-     * but may have a second cluster (seal/two_clusters.h). */
+     * but may have a second cluster (seal/split_brain.h). */
     struct hf_endpoint_list left_out;
 };
 

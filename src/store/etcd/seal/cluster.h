@@ -56,9 +56,9 @@ struct hf_etcd_round {
     uint64_t passed_on;
     uint64_t term; /* the Raft term of that round */
     struct hf_etcd_other_ids other_ids;
-    /* The handle has met an older cluster of the store (two_clusters.h), and
+    /* The handle has met an older cluster of the store (split_brain.h), and
      * has not yet noted that in the newer one. */
-    bool has_met;
+    bool has_split_brain;
     /* Unless a round ends before this time, the next one waits longer for the
      * comparison of the members. */
     struct hf_time absent_at;

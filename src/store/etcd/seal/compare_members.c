@@ -11,7 +11,7 @@
  * changes. If a member does not answer, that is not treated as a failed check.
  *
  * The members that a restore has left out get only the first read, which shows
- * whether they have a second cluster of the store (two_clusters.h).
+ * whether they have a second cluster of the store (split_brain.h).
  */
 #include "store/etcd/seal/compare_members.h"
 
@@ -276,15 +276,15 @@ static bool handle_copy(struct hf_etcd *etcd, struct member *member,
                         const Hf__Header *header, const Hf__KeyValue *kv,
                         const struct hf_etcd_copy *copy)
 {
-    enum hf_etcd_meeting meeting =
-        hf_etcd_meet(etcd, copy, hf_grpc_member(member->grpc));
+    enum hf_etcd_resolution resolution =
+        hf_etcd_resolve_split_brain(etcd, copy, hf_grpc_member(member->grpc));
 
-    if (meeting != HF_ETCD_SWITCHED && !member->is_left_out)
+    if (resolution != HF_ETCD_SWITCHED && !member->is_left_out)
         hf_grpc_avoid(etcd->grpc, header->cluster_id, header->member_id);
-    if (meeting == HF_ETCD_RAISE_OTHER)
+    if (resolution == HF_ETCD_RAISE_OTHER)
         return send_seal(etcd, member, kv, HF_ETCD_EPOCH_WAS_USED,
                          etcd->identity.epoch_min);
-    return meeting == HF_ETCD_SEAL_OTHER &&
+    return resolution == HF_ETCD_SEAL_OTHER &&
            send_seal(etcd, member, kv, HF_ETCD_REPLACED, 0);
 }
 

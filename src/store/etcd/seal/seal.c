@@ -553,7 +553,7 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     etcd->checks.last_seen_sealer = seal->last_seen;
     etcd->checks.members = (uint32_t)etcd->member_count;
     etcd->status.met_at_ms = record->met_at_ms;
-    etcd->round.has_met = false;
+    etcd->round.has_split_brain = false;
 }
 
 /* Choose the two times of the store record that is written next. */
@@ -569,7 +569,7 @@ static void plan_times(struct hf_etcd *etcd, const struct record *record)
                                 : MAX(now_ms, last_ms + 1);
     round->met_at_ms =
         record->member_count == etcd->member_count ? record->met_at_ms : 0;
-    if (round->has_met && !round->met_at_ms)
+    if (round->has_split_brain && !round->met_at_ms)
         round->met_at_ms = now_ms;
 }
 

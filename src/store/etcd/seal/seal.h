@@ -12,7 +12,7 @@
 
 #include "store/etcd/pb.h"
 #include "store/etcd/seal/last_seen.h"
-#include "store/etcd/seal/two_clusters.h"
+#include "store/etcd/seal/split_brain.h"
 
 /* The part of the store record that describes a seal. */
 struct hf_etcd_seal {

@@ -4,8 +4,8 @@
  * if lost servers come back after a restore. Only for src/store/etcd; see "Two
  * clusters" in docs/internals/etcd-seal.md.
  */
-#ifndef HF_STORE_ETCD_SEAL_TWO_CLUSTERS_H
-#define HF_STORE_ETCD_SEAL_TWO_CLUSTERS_H
+#ifndef HF_STORE_ETCD_SPLIT_BRAIN_H
+#define HF_STORE_ETCD_SPLIT_BRAIN_H
 
 #include <etcd.pb-c.h>
 
@@ -34,7 +34,7 @@ struct hf_etcd_copy {
     "the cluster that this one has replaced may have used its "                \
     "epoch, or a higher one"
 
-enum hf_etcd_meeting {
+enum hf_etcd_resolution {
     HF_ETCD_STAY,
     HF_ETCD_SEAL_OTHER, /* stay, and write the seal into the other cluster */
     /* Stay, and seal the other cluster until it has passed our epochs. */
@@ -49,9 +49,10 @@ void hf_etcd_follow_left_out(struct hf_etcd *etcd, const Hf__KeyValue *kv);
  * Handle the copy `other`, which was found at `address`. This may seal the
  * store, or make the handle switch to the other cluster.
  */
-enum hf_etcd_meeting hf_etcd_meet(struct hf_etcd *etcd,
-                                  const struct hf_etcd_copy *other,
-                                  const char *address);
+enum hf_etcd_resolution
+hf_etcd_resolve_split_brain(struct hf_etcd *etcd,
+                            const struct hf_etcd_copy *other,
+                            const char *address);
 /*
  * Call this when the handle goes from a sealed copy to the other one. If the
  * epoch there is high enough to end the seal, the round drops it, and does not

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leaves one of two clusters of a store in service; see two_clusters.h. */
-#include "store/etcd/seal/two_clusters.h"
+/* Leaves one of two clusters of a store in service; see split_brain.h. */
+#include "store/etcd/seal/split_brain.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -64,16 +64,15 @@ static void switch_to(struct hf_etcd *etcd, const struct hf_etcd_copy *newer,
     if (!newer->is_sealed)
         memory->superseded_cluster = etcd->cluster;
     memory->cluster = newer->cluster;
-    etcd->round.has_met = true;
+    etcd->round.has_split_brain = true;
     hf_etcd_last_seen_save(etcd);
     hf_etcd_require_round(etcd);
     hf_grpc_leave(etcd->grpc, "a restore has replaced its cluster", etcd->now);
 }
 
-static enum hf_etcd_meeting meet_newer(struct hf_etcd *etcd,
-                                       const struct hf_etcd_copy *own,
-                                       const struct hf_etcd_copy *newer,
-                                       const char *address)
+static enum hf_etcd_resolution
+resolve_as_older(struct hf_etcd *etcd, const struct hf_etcd_copy *own,
+                 const struct hf_etcd_copy *newer, const char *address)
 {
     /* Seal first, because that also stops the arbiters that cannot reach the
      * newer cluster. The round that writes the seal meets that cluster again.
@@ -92,14 +91,15 @@ static enum hf_etcd_meeting meet_newer(struct hf_etcd *etcd,
     return HF_ETCD_SWITCHED;
 }
 
-static void meet_older(struct hf_etcd *etcd, const struct hf_etcd_copy *own,
-                       const struct hf_etcd_copy *older)
+static void resolve_as_newer(struct hf_etcd *etcd,
+                             const struct hf_etcd_copy *own,
+                             const struct hf_etcd_copy *older)
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     /* The epoch_min of a sealed store has not been used yet. */
     uint32_t used = older->epoch_min - older->is_sealed;
 
-    etcd->round.has_met |= !older->is_sealed;
+    etcd->round.has_split_brain |= !older->is_sealed;
     if (used >= own->epoch_min) {
         hf_etcd_seal_above(etcd, used, HF_ETCD_EPOCH_WAS_USED);
     } else if (!own->is_sealed &&
@@ -109,9 +109,8 @@ static void meet_older(struct hf_etcd *etcd, const struct hf_etcd_copy *own,
     }
 }
 
-enum hf_etcd_meeting hf_etcd_meet(struct hf_etcd *etcd,
-                                  const struct hf_etcd_copy *other,
-                                  const char *address)
+enum hf_etcd_resolution hf_etcd_resolve_split_brain(
+    struct hf_etcd *etcd, const struct hf_etcd_copy *other, const char *address)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     const struct hf_etcd_copy own = {.cluster = etcd->cluster,
@@ -125,9 +124,9 @@ enum hf_etcd_meeting hf_etcd_meet(struct hf_etcd *etcd,
     if (memory->failed[0])
         return HF_ETCD_STAY;
     if (is_newer(other, &own))
-        return meet_newer(etcd, &own, other, address);
+        return resolve_as_older(etcd, &own, other, address);
     if (!is_newer(&own, other))
         return HF_ETCD_STAY;
-    meet_older(etcd, &own, other);
+    resolve_as_newer(etcd, &own, other);
     return other->is_sealed ? HF_ETCD_STAY : HF_ETCD_SEAL_OTHER;
 }

@@ -3,15 +3,15 @@
  * Reads the jobs, the hosts and the checks from the arbiter, and passes their
  * problems to a tracker. The arbiter decides what a problem is.
  */
-#ifndef LOCKCTL_NOTIFY_SURVEY_H
-#define LOCKCTL_NOTIFY_SURVEY_H
+#ifndef LOCKCTL_NOTIFY_POLLER_H
+#define LOCKCTL_NOTIFY_POLLER_H
 
 #include "client/remote/http.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/notify/tracker.h"
 
 /* The caller sets and owns the pointers, and zeroes the rest. */
-struct survey {
+struct poller {
     struct lockctl *ctl;
     struct hf_http_client *http; /* leads to the same arbiter as `ctl` */
     struct tracker *tracker;
@@ -23,6 +23,6 @@ struct survey {
 
 /* Reads what the tracker needs in this round. A failure to read is itself
  * reported to the tracker as a problem. */
-void survey_run(struct survey *survey);
+void poller_run(struct poller *poller);
 
 #endif

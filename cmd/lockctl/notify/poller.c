@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the problems from the arbiter; see survey.h. */
-#include "cmd/lockctl/notify/survey.h"
+/* Reads the problems from the arbiter; see poller.h. */
+#include "cmd/lockctl/notify/poller.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -26,32 +26,33 @@ enum {
     OVERLAP_MS = 2 * 60 * 1000
 };
 
-static int64_t wall_ms(const struct survey *survey)
+static int64_t wall_ms(const struct poller *poller)
 {
-    return survey->ctl->sys.wall(&survey->ctl->sys).ns / 1000000;
+    return poller->ctl->sys.wall(&poller->ctl->sys).ns / 1000000;
 }
 
-static void see(struct survey *survey, const struct finding *finding,
+static void see(struct poller *poller, const struct finding *finding,
                 bool is_problem)
 {
     if (is_problem)
-        (void)tracker_see(survey->tracker, finding);
+        (void)tracker_observe(poller->tracker, finding);
     else
-        tracker_see_healthy(survey->tracker, finding->source, finding->subject);
+        tracker_observe_healthy(poller->tracker, finding->source,
+                                finding->subject);
 }
 
 /* ---- jobs ---------------------------------------------------------------- */
 
 /* Returns whether it has asked the arbiter. */
-static bool add_output(struct survey *survey, const struct hf_job_info *job,
+static bool add_output(struct poller *poller, const struct hf_job_info *job,
                        const struct finding *finding)
 {
     char output[HF_OUTPUT_SIZE];
 
     if (!job->has_output || job->is_reserved)
         return false;
-    jobs_read_output(survey->ctl, job, output);
-    tracker_add_output(survey->tracker, finding, output);
+    jobs_read_output(poller->ctl, job, output);
+    tracker_add_output(poller->tracker, finding, output);
     return true;
 }
 
@@ -65,7 +66,7 @@ static bool has_lost_its_lock(const struct hf_job_info *job)
 
 /* Reads the force-releases if one of them may explain a failure. An error
  * leaves the list empty, because the failures must be told anyway. */
-static void read_forces(struct survey *survey, const struct history_jobs *jobs,
+static void read_forces(struct poller *poller, const struct history_jobs *jobs,
                         struct hf_request *forces)
 {
     struct hf_error ignored;
@@ -76,7 +77,7 @@ static void read_forces(struct survey *survey, const struct history_jobs *jobs,
                                   .in.force.all = true};
     for (size_t i = 0; i < jobs->count; i++)
         is_needed |= has_lost_its_lock(&jobs->list[i].info);
-    if (is_needed && lockctl_call(survey->ctl, forces, &ignored))
+    if (is_needed && lockctl_call(poller->ctl, forces, &ignored))
         hf_request_clear(forces);
 }
 
@@ -117,7 +118,7 @@ static struct phrase describe_job(const struct hf_job_info *job,
 }
 
 /* Counts down *outputs_left if it reads the job's output. */
-static void see_job(struct survey *survey, enum notify_source source,
+static void see_job(struct poller *poller, enum notify_source source,
                     const struct hf_job_info *job,
                     const struct hf_request *forces, size_t *outputs_left)
 {
@@ -150,12 +151,12 @@ static void see_job(struct survey *survey, enum notify_source source,
         text = phrase_of("%s", finding.state);
         command = phrase_of("lockctl jobs");
     }
-    if (tracker_see(survey->tracker, &finding) && *outputs_left)
-        *outputs_left -= add_output(survey, job, &finding);
+    if (tracker_observe(poller->tracker, &finding) && *outputs_left)
+        *outputs_left -= add_output(poller, job, &finding);
 }
 
 /* Reads SOURCE_JOBS or SOURCE_PAUSES. */
-static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
+static enum hf_err read_jobs(struct poller *poller, enum notify_source source,
                              struct hf_error *error)
 {
     struct job_query query = {
@@ -167,24 +168,24 @@ static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
     bool has_all_clusters;
     enum hf_err err;
 
-    if (!tracker_needs(survey->tracker, source))
+    if (!tracker_needs(poller->tracker, source))
         return HF_ERR_OK;
     if (source == SOURCE_JOBS) {
         query.states = HF_JOB_PROBLEMS;
-        query.recovered_since_ms = survey->jobs_read_ms - OVERLAP_MS;
+        query.recovered_since_ms = poller->jobs_read_ms - OVERLAP_MS;
     }
-    err = jobs_read(survey->ctl, &query, &history, &summary, error);
-    has_all_clusters = !err && !survey->ctl->missing[0];
-    read_forces(survey, &history.jobs, &forces);
-    survey->ctl->missing[0] = '\0';
-    survey->is_moving = summary.is_moving;
+    err = jobs_read(poller->ctl, &query, &history, &summary, error);
+    has_all_clusters = !err && !poller->ctl->missing[0];
+    read_forces(poller, &history.jobs, &forces);
+    poller->ctl->missing[0] = '\0';
+    poller->is_moving = summary.is_moving;
     for (size_t i = 0; i < history.jobs.count; i++)
-        see_job(survey, source, &history.jobs.list[i].info, &forces,
+        see_job(poller, source, &history.jobs.list[i].info, &forces,
                 &outputs_left);
     if (has_all_clusters && source == SOURCE_JOBS)
-        survey->jobs_read_ms = wall_ms(survey);
+        poller->jobs_read_ms = wall_ms(poller);
     if (has_all_clusters && !summary.is_sealed && !summary.is_moving)
-        tracker_complete(survey->tracker, source);
+        tracker_complete(poller->tracker, source);
     hf_request_clear(&forces);
     history_clear(&history);
     return err;
@@ -192,13 +193,13 @@ static enum hf_err read_jobs(struct survey *survey, enum notify_source source,
 
 /* ---- hosts --------------------------------------------------------------- */
 
-static void see_host(struct survey *survey, const struct hf_cron_host *host)
+static void see_host(struct poller *poller, const struct hf_cron_host *host)
 {
     struct phrase subject = phrase_of(
         "%s %s", host->is_silent ? "host" : "crontab of", jobs_host_name(host));
     struct phrase silence =
         phrase_of("silent for %s; check that it is up, and that cron runs",
-                  hf_age_print(wall_ms(survey) - host->seen_ms).text);
+                  hf_age_print(wall_ms(poller) - host->seen_ms).text);
     const struct finding finding = {
         .source = SOURCE_HOSTS,
         .subject = subject.text,
@@ -209,38 +210,38 @@ static void see_host(struct survey *survey, const struct hf_cron_host *host)
         .command = "lockctl doctor # on that host",
     };
 
-    (void)tracker_see(survey->tracker, &finding);
+    (void)tracker_observe(poller->tracker, &finding);
 }
 
-static enum hf_err read_hosts(struct survey *survey, struct hf_error *error)
+static enum hf_err read_hosts(struct poller *poller, struct hf_error *error)
 {
     struct hf_cron_hosts_out hosts;
     enum hf_err err;
 
-    if (!tracker_needs(survey->tracker, SOURCE_HOSTS))
+    if (!tracker_needs(poller->tracker, SOURCE_HOSTS))
         return HF_ERR_OK;
-    err = jobs_read_hosts(survey->ctl, true, &hosts, error);
+    err = jobs_read_hosts(poller->ctl, true, &hosts, error);
     for (size_t i = 0; i < hosts.count; i++)
-        see_host(survey, &hosts.items[i]);
+        see_host(poller, &hosts.items[i]);
     if (!err)
-        tracker_complete(survey->tracker, SOURCE_HOSTS);
+        tracker_complete(poller->tracker, SOURCE_HOSTS);
     free(hosts.items);
     return err;
 }
 
 /* ---- checks -------------------------------------------------------------- */
 
-static enum hf_err read_health(struct survey *survey, struct hf_health *health,
+static enum hf_err read_health(struct poller *poller, struct hf_health *health,
                                struct hf_error *error)
 {
     const struct hf_http_request get = {.method = "GET", .target = "/health"};
     struct hf_http_call call = {.request = &get,
                                 .answer = HF_BUF_INIT(HF_WIRE_ANSWER_MAX)};
-    struct hf_sys *sys = &survey->ctl->sys;
+    struct hf_sys *sys = &poller->ctl->sys;
     enum hf_err err;
 
-    survey->http->ops->submit(survey->http, &call, sys->steady(sys));
-    lockctl_await_http(survey->ctl, survey->http, &call,
+    poller->http->ops->submit(poller->http, &call, sys->steady(sys));
+    lockctl_await_http(poller->ctl, poller->http, &call,
                        hf_time_add(sys->steady(sys), HEALTH_LIMIT));
     if (!call.status)
         err = hf_error_set(error, HF_ERR_UNAVAILABLE,
@@ -299,13 +300,13 @@ static bool repeats_servers(const struct hf_health *health,
     return strcmp(check->name, "arbiters") == 0;
 }
 
-static void see_check(struct survey *survey, const struct hf_check *check)
+static void see_check(struct poller *poller, const struct hf_check *check)
 {
     bool is_shared = hf_word_index(CLUSTER_CHECKS, " ", check->name) >= 0;
     struct phrase subject =
         phrase_of("check %s%s%s%s%s", check->name,
                   check->cluster[0] ? " of " : "", check->cluster,
-                  is_shared ? "" : " on ", is_shared ? "" : survey->server);
+                  is_shared ? "" : " on ", is_shared ? "" : poller->server);
     const struct finding finding = {
         .source = is_shared ? SOURCE_CLUSTER : SOURCE_SERVER,
         .subject = subject.text,
@@ -316,11 +317,11 @@ static void see_check(struct survey *survey, const struct hf_check *check)
 
     /* A message that arrives would contradict the check of the delivery. */
     if (strcmp(check->name, "notify") != 0)
-        see(survey, &finding, check->level != HF_CHECK_OK);
+        see(poller, &finding, check->level != HF_CHECK_OK);
 }
 
 /* The checks alone would not change when a second server fails. */
-static void see_server(struct survey *survey, const struct hf_health *health,
+static void see_server(struct poller *poller, const struct hf_health *health,
                        const struct hf_server_health *server)
 {
     const struct hf_check *check = check_about(health, server);
@@ -339,67 +340,67 @@ static void see_server(struct survey *survey, const struct hf_health *health,
     if (lacks_majority(health, server->cluster) &&
         (server->healthy || strcmp(server->text, HF_SERVER_NO_MAJORITY) == 0))
         return;
-    see(survey, &finding, !server->healthy);
+    see(poller, &finding, !server->healthy);
 }
 
 /* Returns the worst level of the checks. */
-static enum hf_check_level see_health(struct survey *survey,
+static enum hf_check_level see_health(struct poller *poller,
                                       const struct hf_health *health)
 {
     enum hf_check_level worst = HF_CHECK_OK;
 
     for (size_t i = 0; i < health->check_count; i++) {
         if (!repeats_servers(health, &health->checks[i]))
-            see_check(survey, &health->checks[i]);
+            see_check(poller, &health->checks[i]);
         if (health->checks[i].level > worst)
             worst = health->checks[i].level;
     }
     for (size_t i = 0; i < health->server_count; i++)
-        see_server(survey, health, &health->servers[i]);
+        see_server(poller, health, &health->servers[i]);
     return worst;
 }
 
 /* Records whether `what` could be read. `error` is NULL if so. */
-static void see_reading(struct survey *survey, const char *what,
+static void see_reading(struct poller *poller, const char *what,
                         const char *command, const struct hf_error *error)
 {
-    struct phrase subject = phrase_of("%s on %s", what, survey->server);
+    struct phrase subject = phrase_of("%s on %s", what, poller->server);
     const struct finding finding = {.source = SOURCE_SERVER,
                                     .subject = subject.text,
                                     .state = "unavailable",
                                     .text = error ? error->text : "",
                                     .command = command};
 
-    see(survey, &finding, error != NULL);
+    see(poller, &finding, error != NULL);
 }
 
-void survey_run(struct survey *survey)
+void poller_run(struct poller *poller)
 {
     struct hf_health health = {.now_ms = 0};
     struct hf_error error;
-    bool has_failed = read_health(survey, &health, &error);
-    enum hf_check_level worst = see_health(survey, &health);
+    bool has_failed = read_health(poller, &health, &error);
+    enum hf_check_level worst = see_health(poller, &health);
     bool has_majority = !lacks_majority(&health, NULL);
 
     hf_health_clear(&health);
-    if (!survey->jobs_read_ms || !tracker_needs(survey->tracker, SOURCE_JOBS))
-        survey->jobs_read_ms = wall_ms(survey);
-    see_reading(survey, "arbiter",
+    if (!poller->jobs_read_ms || !tracker_needs(poller->tracker, SOURCE_JOBS))
+        poller->jobs_read_ms = wall_ms(poller);
+    see_reading(poller, "arbiter",
                 "systemctl status holdfast-arbiter # on that server",
                 has_failed ? &error : NULL);
     if (has_failed)
         return;
-    has_failed = read_hosts(survey, &error) ||
-                 read_jobs(survey, SOURCE_JOBS, &error) ||
-                 read_jobs(survey, SOURCE_PAUSES, &error);
+    has_failed = read_hosts(poller, &error) ||
+                 read_jobs(poller, SOURCE_JOBS, &error) ||
+                 read_jobs(poller, SOURCE_PAUSES, &error);
     /* Without a majority, the failure has been told with its cause. */
     if (has_majority || !has_failed)
-        see_reading(survey, "list of jobs", "lockctl doctor",
+        see_reading(poller, "list of jobs", "lockctl doctor",
                     has_failed ? &error : NULL);
     /* The arbiter leaves out the checks that depend on a failed one, so a
      * missing result does not always mean that its problem is over. */
     if (worst != HF_CHECK_CRITICAL)
-        tracker_complete(survey->tracker, SOURCE_CLUSTER);
+        tracker_complete(poller->tracker, SOURCE_CLUSTER);
     if (worst == HF_CHECK_OK)
-        tracker_complete(survey->tracker, SOURCE_SERVER);
+        tracker_complete(poller->tracker, SOURCE_SERVER);
 }
