@@ -95,7 +95,7 @@ static void next_shard(struct announcement *announcement)
     skip_idle_phases(announcement);
 }
 
-/* ---- stamping ------------------------------------------------------------ */
+/* ---- writing the barrier ------------------------------------------------- */
 
 static void read_epoch(struct announcement *announcement)
 {

@@ -110,8 +110,8 @@ struct policy {
     /* A "policy apply" writes a barrier to announce a new policy (announce.h).
      * These members are the timestamp of the newest barrier that we have seen,
      * and the time at which to stop waiting for the announced policy. */
-    int64_t stamp_ms;
-    struct hf_time stamp_expires;
+    int64_t barrier_ms;
+    struct hf_time barrier_expires;
 
     struct hf_durable_file *file;             /* the state file, or NULL */
     struct hf_durable_file *revocations_file; /* may be NULL */
@@ -362,7 +362,7 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
     next->access.has_proxies |= arbiter_access_is_set(&current->access);
     next->version = current->version + 1;
     next->at_ms = MAX(policy->context->wall.ns / 1000000,
-                      MAX(current->at_ms, policy->stamp_ms) + 1);
+                      MAX(current->at_ms, policy->barrier_ms) + 1);
     snprintf(next->by, sizeof(next->by), "%s", by);
     if (!policy_document_compare(current->version ? current : &none, next, out))
         return no_memory(error);
@@ -792,7 +792,7 @@ static enum hf_err overtake_barrier(struct policy *policy,
     if (encode_document(policy, &policy->current, error) ||
         policy_document_decode(&policy->text, &policy->next, error))
         return error->code;
-    policy->next.at_ms = policy->stamp_ms + 1;
+    policy->next.at_ms = policy->barrier_ms + 1;
     if (encode_document(policy, &policy->next, error))
         return error->code;
     return write_policy(policy, &policy->next, error);
@@ -801,8 +801,8 @@ static enum hf_err overtake_barrier(struct policy *policy,
 static bool has_stale_barrier(const struct policy *policy)
 {
     return policy->current.version &&
-           policy->stamp_ms > policy->current.at_ms &&
-           hf_time_reached(policy->stamp_expires, policy->context->now);
+           policy->barrier_ms > policy->current.at_ms &&
+           hf_time_reached(policy->barrier_expires, policy->context->now);
 }
 
 static enum hf_err begin_announcement(struct policy *policy, bool is_dry,
@@ -824,8 +824,8 @@ static void continue_announcement(struct policy *policy)
     if (!announcement_step(policy->announcement, &error))
         return;
     if (error.code && announcement_has_barrier(policy->announcement)) {
-        policy->stamp_ms = MAX(policy->stamp_ms, policy->next.at_ms);
-        policy->stamp_expires = policy->context->now;
+        policy->barrier_ms = MAX(policy->barrier_ms, policy->next.at_ms);
+        policy->barrier_expires = policy->context->now;
         policy->is_round_wanted = true;
     }
     announcement_free(policy->announcement);
@@ -1051,10 +1051,10 @@ static void note_barriers(struct policy *policy)
         int64_t at_ms =
             hf_service_set_barrier(policy->shards->at[i].service).at_ms;
 
-        if (at_ms <= policy->stamp_ms)
+        if (at_ms <= policy->barrier_ms)
             continue;
-        policy->stamp_ms = at_ms;
-        policy->stamp_expires =
+        policy->barrier_ms = at_ms;
+        policy->barrier_expires =
             hf_time_add(policy->context->now, BARRIER_LIMIT);
         policy->is_round_wanted |= at_ms > policy->current.at_ms;
     }

@@ -407,7 +407,7 @@ struct hf_core {
     struct hf_memo memo;
     struct hf_job_index jobs;
     struct hf_lost_shares lost_shares;
-    struct hf_time cron_expiry_at; /* No review starts before this time. */
+    struct hf_time cron_expiry_at; /* No expiry pass starts before this time. */
     struct {
         bool is_running;
         struct hf_time next_at;    /* No sweep starts before this time. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The review of lists and jobs; see core/cron/cron_expiry.h. It changes one
+ * The expiry of lists and jobs; see core/cron/cron_expiry.h. It changes one
  * record at a time, and only if that record is still as the index had it. So
- * the reviews of several arbiters may overlap, and after any failure the next
- * review goes on.
+ * the passes of several arbiters may overlap, and after any failure the next
+ * expiry pass goes on.
  */
 #include "core/cron/cron_expiry.h"
 
@@ -223,7 +223,7 @@ static void answer(struct hf_op *op, struct hf_send *send)
 
 void hf_cron_expire(struct hf_core *core, struct hf_duration served_for)
 {
-    static const struct hf_op_kind review = {
+    static const struct hf_op_kind expiry = {
         .name = "CRON_REVIEW",
         .size = sizeof(((struct hf_op *)0)->u.cron_expiry),
         .answer = answer,
@@ -235,7 +235,7 @@ void hf_cron_expire(struct hf_core *core, struct hf_duration served_for)
          !hf_time_reached(core->cron_expiry_at, core->now)))
         return;
     core->cron_expiry_at = hf_time_add(core->now, PAUSE);
-    op = hf_op_new(core, &review, NULL);
+    op = hf_op_new(core, &expiry, NULL);
     if (op)
         expire_next_job(op);
 }

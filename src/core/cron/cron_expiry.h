@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The review writes down what hosts have stopped saying:
+ * The expiry pass writes down what hosts have stopped saying:
  *
  * - A list that was not sent for 15 minutes is *silent*.
  * - A day later it is deleted, and the jobs that belong to its host are
@@ -19,8 +19,8 @@
 
 struct hf_core;
 
-/* Start a review if one is due. The index of jobs must be current. `served_for`
- * is how long the store has served without an outage. */
+/* Start an expiry pass if one is due. The index of jobs must be current.
+ * `served_for` is how long the store has served without an outage. */
 void hf_cron_expire(struct hf_core *core, struct hf_duration served_for);
 
 #endif

@@ -60,7 +60,7 @@ uint64_t hf_cron_job_digest(const struct hf_cron_job *job, const char *user)
 enum hf_err hf_cron_encode(const struct hf_cron_record *record,
                            struct hf_value *to)
 {
-    /* A review must still be able to add silent_ms. */
+    /* An expiry pass must still be able to add silent_ms. */
     size_t reserve = record->silent_ms ? 0 : 64;
 
     return hf_value_encode(fields, record, HF_STORE_VALUE_BYTES_MAX - reserve,

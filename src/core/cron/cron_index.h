@@ -20,7 +20,7 @@ struct hf_cron_record {
     struct hf_cron_list list;
     char identity[HF_IDENTITY_SIZE];
     int64_t seen_ms;   /* when the host last sent it */
-    int64_t silent_ms; /* when a review found the host silent, or 0 */
+    int64_t silent_ms; /* when an expiry pass found the host silent, or 0 */
 };
 
 struct hf_crontab_entry {

@@ -161,7 +161,7 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
     return add_job(op, entry, &situation);
 }
 
-/* An arbiter's own poll also counts the hosts, and starts the review. */
+/* An arbiter's own poll also counts the hosts, and starts the expiry pass. */
 static void finish_poll(struct hf_op *op)
 {
     const struct hf_cron_index *lists = &op->core->jobs.cron;
