@@ -62,6 +62,7 @@ include src/lib/local.mk
 include src/blob/local.mk
 include src/fence/local.mk
 include src/process/local.mk
+include src/subprocess/local.mk
 include src/audit/local.mk
 include arbiter/local.mk
 include cmd/lockrun/local.mk

@@ -10,8 +10,8 @@ lockctl_LDFLAGS = $(HF_TOOL_LDFLAGS)
 # lockctl reads crontab lines with the code that reads the options of lockrun.
 lockctl_LDADD = $(call objects,cmd/lockctl/*.c cmd/lockctl/*/*.c,line_edit.c line_none.c) \
 	$(call objects,cmd/lockrun/options/*.c cmd/lockrun/messages/mailed.c) \
-	src/process/libhf_process.a src/audit/libhf_audit.a src/blob/libhf_blob.a \
-	$(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
+	src/process/libhf_process.a src/subprocess/libhf_subprocess.a src/audit/libhf_audit.a \
+	src/blob/libhf_blob.a $(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
 
 # The shell scripts are compiled into lockctl as strings; see cluster/scripts.h.
 lockctl_scripts = $(sort $(wildcard $(top_srcdir)/cmd/lockctl/cluster/*.sh))

@@ -5,19 +5,11 @@
  * fail. Among the exceptions is an `ls` that fails in the
  * middle of a very long list.
  */
-#include "cmd/lockctl/main.h"
-
 #include <signal.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
-#include "base/file.h"
 #include "cli/time_range.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/options.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/output.h"
 
 /* The size limit for a command's output. It is enough for a million typical
  * records in JSON. */
@@ -25,72 +17,9 @@ enum { OUT_LIMIT = 1 << 30 };
 
 static int (*const functions[])(struct lockctl *ctl) = {
 #define LOCKCTL_COMMAND(id, function, ...) [LOCKCTL_##id] = function,
-#include "cmd/lockctl/commands.def"
+#include "cmd/lockctl/options/commands.def"
 #undef LOCKCTL_COMMAND
 };
-
-int lockctl_fail(const struct hf_error *error)
-{
-    fprintf(stderr, "lockctl: %s\n", error->text);
-    return hf_err_status(error->code);
-}
-
-int lockctl_failf(enum hf_err code, const char *format, ...)
-{
-    char text[2 * HF_ERROR_TEXT_MAX];
-    struct hf_error error;
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
-    (void)hf_error_set(&error, code, "%s", text);
-    return lockctl_fail(&error);
-}
-
-void lockctl_note(const char *format, ...)
-{
-    char text[2 * HF_ERROR_TEXT_MAX];
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
-    fprintf(stderr, "lockctl: %s\n", text);
-}
-
-const char *lockctl_ask(struct lockctl *ctl, const char *question, char *to,
-                        int size)
-{
-    fprintf(stderr, "%s%s", ctl->out.size ? ctl->out.data : "", question);
-    hf_buf_reset(&ctl->out);
-    (void)fflush(stderr);
-    if (!fgets(to, size, stdin))
-        to[0] = '\0';
-    clearerr(stdin);
-    to[strcspn(to, "\n")] = '\0';
-    return to;
-}
-
-bool lockctl_flush(struct lockctl *ctl)
-{
-    int errnum;
-
-    if (ctl->out.failed) {
-        (void)lockctl_failf(
-            HF_ERR_NOMEM, "out of memory for the output; use a longer PREFIX");
-        return false;
-    }
-    errnum = hf_write_all(STDOUT_FILENO, ctl->out.data, ctl->out.size);
-    if (errnum) {
-        (void)lockctl_failf(HF_ERR_UNAVAILABLE,
-                            "cannot write to standard output: %s",
-                            strerror(errnum));
-        return false;
-    }
-    hf_buf_reset(&ctl->out);
-    return true;
-}
 
 static int run(struct lockctl *ctl)
 {
@@ -111,9 +40,9 @@ static int run(struct lockctl *ctl)
     return functions[ctl->opts.command->id](ctl);
 }
 
-int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
+static int run_line(int argc, char **argv, const struct lockctl_options *preset)
 {
-    struct lockctl ctl = {.is_in_shell = preset != NULL};
+    struct lockctl ctl = {.run_line = run_line, .is_in_shell = preset != NULL};
     struct hf_error error;
     int status;
 
@@ -144,5 +73,5 @@ int main(int argc, char **argv)
     /* If our caller ignored SIGCHLD, the kernel would discard the exit statuses
      * of our children. */
     (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
-    return lockctl_run(argc, argv, NULL);
+    return run_line(argc, argv, NULL);
 }

@@ -15,8 +15,8 @@
 
 #include "base/duration.h"
 #include "cli/opts_row.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/options.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/options/options.h"
 #include "cmd/lockfence/frame.h"
 #include "cmd/lockrun/options/options.h"
 #include "tests/fuzz/fuzz.h"

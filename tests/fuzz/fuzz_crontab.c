@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/lockctl/cron/exit_status.h"
 #include "cmd/lockctl/cron/proposal.h"
-#include "cmd/lockctl/cron/user_jobs.h"
+#include "cmd/lockctl/crontab/exit_status.h"
+#include "cmd/lockctl/crontab/user_jobs.h"
 #include "core/cron/cron_index.h"
 #include "tests/fuzz/fuzz.h"
 

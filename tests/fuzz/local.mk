@@ -22,11 +22,11 @@ $(fuzz_programs): %: obj/%.o $(filter %.o,$(FUZZ_MAIN)) obj/tests/fuzz/fuzz.o \
 
 # What targets need beyond the libraries of the arbiter.
 tests/fuzz/fuzz_archive tests/fuzz/fuzz_settings: src/blob/libhf_blob.a
-tests/fuzz/fuzz_arguments: $(call objects,cmd/lockctl/options.c cmd/lockfence/options.c \
+tests/fuzz/fuzz_arguments: $(call objects,cmd/lockctl/options/options.c cmd/lockfence/options.c \
 	cmd/lockrun/messages/mailed.c cmd/lockrun/options/options.c cmd/lockrun/options/job_name.c)
-tests/fuzz/fuzz_crontab: src/process/libhf_process.a $(call objects,cmd/lockctl/cron/*.c \
-	cmd/lockctl/cluster/child.c cmd/lockrun/messages/mailed.c cmd/lockrun/options/*.c,\
-	convert.c run.c sync.c)
+tests/fuzz/fuzz_crontab: src/process/libhf_process.a $(call objects,cmd/lockctl/crontab/*.c \
+	cmd/lockctl/cron/proposal.c src/subprocess/child.c cmd/lockrun/messages/mailed.c \
+	cmd/lockrun/options/*.c)
 tests/fuzz/fuzz_enrollment: obj/src/client/identity/enroll_ca.o
 tests/fuzz/fuzz_jwt tests/fuzz/fuzz_key_set: obj/arbiter/daemon/jwt.o
 tests/fuzz/fuzz_mark: $(call objects,src/fence/file*.c src/fence/rule.c)

@@ -116,7 +116,7 @@ tests_unit_test_lockctl_notify_SOURCES = tests/unit/test_lockctl_notify.c \
 	cmd/lockctl/notify/message.c cmd/lockctl/notify/tracker.c
 tests_unit_test_lockctl_notify_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_shell_SOURCES = tests/unit/test_lockctl_shell.c \
-	cmd/lockctl/shell/completion.c cmd/lockctl/options.c
+	cmd/lockctl/shell/completion.c cmd/lockctl/options/options.c
 tests_unit_test_lockctl_shell_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_table_SOURCES = tests/unit/test_lockctl_table.c \
 	src/cli/table.c src/cli/terminal.c
@@ -126,10 +126,10 @@ tests_unit_test_lockfence_tool_SOURCES = tests/unit/test_lockfence_tool.c \
 	cmd/lockfence/options.c
 tests_unit_test_lockfence_tool_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_tool_SOURCES = tests/unit/test_lockctl_tool.c \
-	cmd/lockctl/options.c
+	cmd/lockctl/options/options.c
 tests_unit_test_lockctl_tool_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_why_SOURCES = tests/unit/test_lockctl_why.c \
-	cmd/lockctl/locks/hold.c cmd/lockctl/locks/why.c
+	cmd/lockctl/print/hold.c cmd/lockctl/locks/why.c
 tests_unit_test_lockctl_why_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_CORE_LIBS)
 tests_unit_test_deadline_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \

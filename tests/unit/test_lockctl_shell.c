@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/options.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/options/options.h"
 #include "cmd/lockctl/shell/completion.h"
 #include "tests/lib/cmocka_all.h"
 

@@ -2,8 +2,8 @@
 /* Tests lockctl's tables of options and commands. */
 #include <string.h>
 
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/options.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/options/options.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/opts_check.h"
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/print/hold.h"
 #include "tests/lib/cmocka_all.h"
 
 static struct hf_hold_info info_of(enum hf_hold_kind kind,

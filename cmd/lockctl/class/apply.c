@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "cli/table.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
 
 static const struct table_column columns[] = {
     {.title = "KIND"},   {.title = "NAME"},  {.title = "FIELD"},

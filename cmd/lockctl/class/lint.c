@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "cmd/lockctl/class/text.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/output.h"
 
 struct lint {
     struct lockctl *ctl;

@@ -7,7 +7,7 @@
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cmd/lockctl/class/text.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/output.h"
 
 /* The class fields that the table shows, in the order of its columns. */
 static const char *const listed_fields[] = {"ttl.default",  "ttl.max", "mode",

@@ -8,7 +8,7 @@
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cmd/lockctl/class/text.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/output.h"
 
 static const struct table_column columns[] = {{.title = "FIELD"},
                                               {.title = "VALUE"},

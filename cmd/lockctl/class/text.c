@@ -9,7 +9,7 @@
 
 #include "base/duration.h"
 #include "client/open.h"
-#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/context/call.h"
 
 const char *class_folder(const struct lockctl *ctl)
 {

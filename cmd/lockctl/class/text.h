@@ -10,7 +10,7 @@
 #include "base/json.h"
 #include "cli/table.h"
 #include "client/class_review.h"
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/lockctl.h"
 
 /* Returns the directory of class files: that of --classes or HOLDFAST_CLASSES,
  * or the compiled-in default. */

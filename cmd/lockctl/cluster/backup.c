@@ -12,7 +12,7 @@
 #include "base/file.h"
 #include "cmd/lockctl/cluster/scripts.h"
 #include "cmd/lockctl/cluster/witness.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/output.h"
 
 #define DATA "db.age"
 #define FILES "files.age"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cmd/lockctl/cluster/backup.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/output.h"
 
 /* Tries the recipients and the place first, so that a mistake does not replace
  * a setting that works. */

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/output.h"
 
 #define KEY_FORMAT "%sbackup"
 #define COPY_FORMAT "%s/backup.json"

@@ -8,7 +8,7 @@
 #include "api/enrollment.h"
 #include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/witness.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/output.h"
 
 struct command {
     struct backup backup;

@@ -4,7 +4,7 @@
 
 #include <unistd.h>
 
-#include "cmd/lockctl/cluster/child.h"
+#include "subprocess/child.h"
 
 enum { RECORD_SIZE = 4096, MODE = 0600 };
 /* How long a folder may take for a small record, and for a snapshot. */

@@ -15,9 +15,9 @@
 #include "api/enrollment.h"
 #include "base/duration.h"
 #include "client/open.h"
-#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/blob.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/output.h"
 
 #define DEFAULT_FILE "/etc/holdfast/clusters.yaml"
 #define SERVER_DATA "/var/lib/holdfast-etcd"

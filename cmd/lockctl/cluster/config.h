@@ -10,8 +10,8 @@
 
 #include "base/yaml.h"
 #include "cmd/lockctl/cluster/blob.h"
-#include "cmd/lockctl/cluster/child.h"
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "subprocess/child.h"
 
 enum {
     CLUSTER_MEMBERS_MAX = 9,

@@ -10,15 +10,15 @@
 
 #include "base/file.h"
 #include "base/utc.h"
-#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/drill_cluster.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
-#include "cmd/lockctl/cluster/scratch.h"
 #include "cmd/lockctl/cluster/witness.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
+#include "subprocess/scratch.h"
 
 #define KEY_OPTION "--key=holdfast/drill/job"
 enum { LIMIT_MS = 15 * 60 * 1000, AGE_MOST_MS = 2 * 60 * 60 * 1000 };

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/blob.h"
-#include "cmd/lockctl/cluster/scratch.h"
+#include "cmd/lockctl/context/call.h"
+#include "subprocess/scratch.h"
 
 /*
  * Reserves a free port by binding a socket with SO_REUSEADDR. etcd can then

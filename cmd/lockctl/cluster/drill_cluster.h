@@ -10,7 +10,7 @@
 #define LOCKCTL_CLUSTER_DRILL_CLUSTER_H
 
 #include "cmd/lockctl/cluster/restore.h"
-#include "cmd/lockctl/cluster/scratch.h"
+#include "subprocess/scratch.h"
 
 struct drill_port {
     int fd; /* a bound socket that keeps the port reserved */

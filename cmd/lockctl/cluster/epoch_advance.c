@@ -19,15 +19,15 @@
 
 #include "cli/phrase.h"
 #include "client/call.h"
-#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_show.h"
 #include "cmd/lockctl/cluster/left_out.h"
-#include "cmd/lockctl/cluster/map.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
+#include "cmd/lockctl/read/map.h"
 
 /* Time between two progress messages. */
 #define PROGRESS_EVERY hf_duration_ms(5000)
@@ -199,17 +199,6 @@ static enum hf_err confirm(const struct advancing *advancing,
                             "the %s is %s: nothing was changed", what,
                             expected);
     return HF_ERR_OK;
-}
-
-void epoch_describe_operator(char to[HF_HOST_SIZE])
-{
-    char host[HF_HOST_SIZE] = "";
-    struct phrase user = user_print(geteuid(), "");
-
-    if (gethostname(host, sizeof(host)))
-        host[0] = '\0';
-    host[sizeof(host) - 1] = '\0';
-    snprintf(to, HF_HOST_SIZE, "%.20s on %.40s", user.text, host);
 }
 
 /*

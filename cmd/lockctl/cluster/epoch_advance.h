@@ -6,15 +6,11 @@
 #ifndef LOCKCTL_CLUSTER_EPOCH_ADVANCE_H
 #define LOCKCTL_CLUSTER_EPOCH_ADVANCE_H
 
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/lockctl.h"
 
 struct cluster_config;
 struct left_out;
 struct snapshot;
-
-/* Describes the person who runs lockctl, as "UID (NAME) on HOST", for the
- * record of who advanced an epoch. */
-void epoch_describe_operator(char to[HF_HOST_SIZE]);
 
 /*
  * Advances the epoch as the last step of a restore from `snapshot`, without

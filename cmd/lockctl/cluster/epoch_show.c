@@ -9,10 +9,10 @@
 
 #include "base/json.h"
 #include "base/utc.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
 
 void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
 {

@@ -22,13 +22,13 @@
 
 #include "base/siphash.h"
 #include "client/job/job_move.h"
-#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
-#include "cmd/lockctl/cluster/map.h"
 #include "cmd/lockctl/cluster/witness.h"
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/locks/freeze.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/read/map.h"
 
 #define WHY "cluster move"
 #define KEY_BYTES                                                              \

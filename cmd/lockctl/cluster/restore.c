@@ -18,16 +18,16 @@
 #include "base/file.h"
 #include "base/hex.h"
 #include "cli/phrase.h"
-#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/left_out.h"
-#include "cmd/lockctl/cluster/scratch.h"
 #include "cmd/lockctl/cluster/scripts.h"
 #include "cmd/lockctl/cluster/witness.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
+#include "subprocess/scratch.h"
 
 /*
  * The starting revision of the restored cluster is 60,000 times the number of

@@ -16,7 +16,7 @@
 #include "api/enrollment.h"
 #include "base/hex.h"
 #include "cmd/lockctl/cluster/blob.h"
-#include "cmd/lockctl/cluster/scratch.h"
+#include "subprocess/scratch.h"
 
 const struct hf_field snapshot_fields[] = {
     HF_FIELD(struct snapshot, name, TEXT, ALWAYS),

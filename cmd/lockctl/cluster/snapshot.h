@@ -10,7 +10,7 @@
 
 #include "base/json.h"
 #include "cmd/lockctl/cluster/config.h"
-#include "cmd/lockctl/cluster/scratch.h"
+#include "subprocess/scratch.h"
 
 /* The description of a snapshot. Initialise it to all zero. */
 struct snapshot {

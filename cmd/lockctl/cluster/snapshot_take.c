@@ -14,7 +14,7 @@
 #include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/output.h"
 
 enum { RETRY_MS = 1000 };
 

@@ -7,12 +7,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/lockctl/cluster/backup_setting.h"
 #include "cmd/lockctl/cluster/blob.h"
-#include "cmd/lockctl/cluster/epoch_advance.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
 
 /* How many epochs a witness may be ahead. That leaves room for a generous
  * --above since the last snapshot. */
@@ -232,4 +233,15 @@ void witnesses_json(const struct witnesses *witnesses, struct hf_json *json)
         hf_json_object_end(json);
     }
     hf_json_array_end(json);
+}
+
+void epoch_describe_operator(char to[HF_HOST_SIZE])
+{
+    char host[HF_HOST_SIZE] = "";
+    struct phrase user = user_print(geteuid(), "");
+
+    if (gethostname(host, sizeof(host)))
+        host[0] = '\0';
+    host[sizeof(host) - 1] = '\0';
+    snprintf(to, HF_HOST_SIZE, "%.20s on %.40s", user.text, host);
 }

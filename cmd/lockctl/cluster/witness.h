@@ -84,4 +84,8 @@ void witnesses_text(const struct witnesses *witnesses, struct hf_buf *to);
 /* Adds the member "witnesses" to the open JSON object, if there are any. */
 void witnesses_json(const struct witnesses *witnesses, struct hf_json *json);
 
+/* Describes the person who runs lockctl, as "UID (NAME) on HOST", for the
+ * record of who advanced an epoch. */
+void epoch_describe_operator(char to[HF_HOST_SIZE]);
+
 #endif

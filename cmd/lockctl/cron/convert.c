@@ -12,11 +12,11 @@
 #include "base/file.h"
 #include "base/launch.h"
 #include "base/words.h"
-#include "cmd/lockctl/cron/exit_status.h"
-#include "cmd/lockctl/cron/host.h"
-#include "cmd/lockctl/cron/line_call.h"
+#include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/cron/proposal.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/crontab/exit_status.h"
+#include "cmd/lockctl/crontab/host.h"
+#include "cmd/lockctl/crontab/line_call.h"
 
 /* Debian's cron refuses a crontab with a longer command. */
 enum { COMMAND_BYTES_MAX = 998, LINES_MAX = 2000 };

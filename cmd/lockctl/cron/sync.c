@@ -29,9 +29,9 @@
 #include "client/identity/machine.h"
 #include "client/job/cron.h"
 #include "client/open.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/cron/user_jobs.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/crontab/user_jobs.h"
 
 enum {
     /* Under cron we wait, because the jobs of all hosts start with the minute.

@@ -11,9 +11,9 @@
 
 #include "base/utc.h"
 #include "client/identity/enroll.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/hosts/shared_jobs.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/main.h"
 
 /* Returns the id of the group, or (gid_t)-1 if /etc/group does not list it. */
 static gid_t find_group(const char *name)

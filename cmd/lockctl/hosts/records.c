@@ -11,10 +11,10 @@
 #include "base/words.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/jobs/reader.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/read/jobs.h"
 
 #define TTL_DEFAULT_MS INT64_C(86400000)
 

@@ -11,8 +11,8 @@
 #include "base/escape.h"
 #include "base/spelling.h"
 #include "base/utc.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/output.h"
 
 /*
  * Count the locks that `identity` holds or waits for. The store also has a

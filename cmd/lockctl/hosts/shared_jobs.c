@@ -9,9 +9,9 @@
 #include "base/words.h"
 #include "cli/shell_line.h"
 #include "client/open.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/cron/mistakes.h"
-#include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/crontab/mistakes.h"
+#include "cmd/lockctl/read/history.h"
 
 static void add_lines(struct hf_buf *to)
 {

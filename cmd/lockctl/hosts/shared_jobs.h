@@ -6,7 +6,7 @@
 #ifndef LOCKCTL_HOSTS_SHARED_JOBS_H
 #define LOCKCTL_HOSTS_SHARED_JOBS_H
 
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/lockctl.h"
 
 /*
  * Appends an escaped line to `to` for each such line of a crontab, and for each

@@ -12,14 +12,14 @@
 
 #include "cli/table.h"
 #include "cli/terminal.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/jobs/name.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
-#include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/operand.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
+#include "cmd/lockctl/read/history.h"
+#include "cmd/lockctl/read/job_name.h"
+#include "cmd/lockctl/read/list.h"
 
 /* ---- output -------------------------------------------------------------- */
 

@@ -14,11 +14,11 @@
 #include "cli/terminal.h"
 #include "cli/time_range.h"
 #include "cli/user.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/jobs/name.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
+#include "cmd/lockctl/read/history.h"
+#include "cmd/lockctl/read/job_name.h"
 
 /* ---- input --------------------------------------------------------------- */
 

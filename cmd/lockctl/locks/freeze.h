@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/lockctl.h"
 
 /*
  * If `key` is frozen, appends "frozen until TIME by WHO (WHY); " and returns

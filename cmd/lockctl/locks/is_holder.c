@@ -9,13 +9,13 @@
 #include <sys/utsname.h>
 
 #include "api/token.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/locks/process.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/operand.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/context/process.h"
+#include "cmd/lockctl/print/hold.h"
+#include "cmd/lockctl/read/list.h"
 
 enum { STATUS_HELD, STATUS_NOT_HELD, STATUS_UNKNOWN };
 

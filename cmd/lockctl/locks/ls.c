@@ -6,14 +6,14 @@
 #include <unistd.h>
 
 #include "cli/terminal.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/operand.h"
+#include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/locks/freeze.h"
-#include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/locks/queue.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/read/list.h"
+#include "cmd/lockctl/read/other_users.h"
 
 /* If the list is empty, tells the user which store was searched, because the
  * lock that they expect may be in another user's store. */

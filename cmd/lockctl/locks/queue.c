@@ -8,11 +8,11 @@
 
 #include "cli/terminal.h"
 #include "cli/user.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/operand.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
+#include "cmd/lockctl/read/list.h"
 
 /* On a narrow terminal, the columns with the highest `drop` are left out
  * first. */

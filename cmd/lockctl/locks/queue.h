@@ -8,7 +8,7 @@
 
 #include "api/request.h"
 #include "cli/table.h"
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/lockctl.h"
 
 /* The columns of the table, for table_init. */
 extern const struct table_column waiters_columns[];

@@ -10,10 +10,10 @@
 #include "base/json.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/operand.h"
+#include "cmd/lockctl/context/output.h"
 
 static int by_name(const void *left, const void *right)
 {

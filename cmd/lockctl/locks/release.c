@@ -11,13 +11,13 @@
 
 #include "api/token.h"
 #include "cli/phrase.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/jobs/name.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/locks/process.h"
-#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/context/process.h"
+#include "cmd/lockctl/print/hold.h"
+#include "cmd/lockctl/read/job_name.h"
+#include "cmd/lockctl/read/list.h"
 
 enum outcome {
     RELEASED,

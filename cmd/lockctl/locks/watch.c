@@ -13,11 +13,11 @@
 #include "cli/phrase.h"
 #include "cli/terminal.h"
 #include "client/call.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/operand.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
 
 /* The width of the column for the kind of change, which fits the longest
  * name. */

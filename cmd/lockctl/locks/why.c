@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "cli/phrase.h"
-#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/print/hold.h"
 
 /* Summary of the records of one key. */
 struct sum {

@@ -7,8 +7,8 @@
 
 #include "base/json.h"
 #include "base/launch.h"
-#include "cmd/lockctl/cluster/child.h"
 #include "http/curl.h"
+#include "subprocess/child.h"
 
 /* Both limits are well below the TTL of the lock (election.c), which is not
  * renewed during a delivery. */

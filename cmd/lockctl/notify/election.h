@@ -7,7 +7,7 @@
 #ifndef LOCKCTL_NOTIFY_ELECTION_H
 #define LOCKCTL_NOTIFY_ELECTION_H
 
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/lockctl.h"
 #include "cmd/lockctl/notify/tracker.h"
 
 /* The caller sets `ctl` and `server`, and zeroes the rest. */

@@ -9,8 +9,8 @@
 #include "api/wire.h"
 #include "base/duration.h"
 #include "base/words.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/jobs/reader.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/read/jobs.h"
 
 /* The checks whose results do not depend on the arbiter that makes them. */
 #define CLUSTER_CHECKS                                                         \

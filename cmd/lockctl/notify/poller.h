@@ -7,7 +7,7 @@
 #define LOCKCTL_NOTIFY_POLLER_H
 
 #include "client/remote/http.h"
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/context/lockctl.h"
 #include "cmd/lockctl/notify/tracker.h"
 
 /* The caller sets and owns the pointers, and zeroes the rest. */

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/escape.h"
-#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/report/report.h"
 #include "cmd/lockctl/report/sum.h"
 #include "cmd/lockctl/report/text.h"

@@ -4,11 +4,11 @@
 
 #include <stdlib.h>
 
-#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/class/text.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/operand.h"
+#include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/report/html.h"
 #include "cmd/lockctl/report/json.h"
 #include "cmd/lockctl/report/risk.h"

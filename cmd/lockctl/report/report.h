@@ -8,7 +8,7 @@
 #define LOCKCTL_REPORT_REPORT_H
 
 #include "cli/table.h"
-#include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/read/history.h"
 
 enum report_part { REPORT_RISK, REPORT_CONTENTION, REPORT_PER_RECORD };
 enum { REPORT_PARTS = 3 };

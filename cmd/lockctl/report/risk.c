@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "client/class_review.h"
-#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/class/text.h"
+#include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/report/report.h"
 
 static enum hf_err fetch_risks(struct lockctl *ctl, struct report *report,

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/report/report.h"
 
 /* The times of a run: it waited from `asked` to `granted`, and held the key

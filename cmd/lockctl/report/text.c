@@ -12,7 +12,7 @@
 
 #include "cli/phrase.h"
 #include "cli/terminal.h"
-#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/report/report.h"
 #include "cmd/lockctl/report/risk.h"
 

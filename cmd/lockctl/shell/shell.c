@@ -12,10 +12,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/lockctl/complete.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/options.h"
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/options/options.h"
+#include "cmd/lockctl/shell/complete.h"
 #include "cmd/lockctl/shell/completion.h"
 #include "cmd/lockctl/shell/history.h"
 #include "cmd/lockctl/shell/line.h"
@@ -116,7 +116,7 @@ static int run_in_child(struct shell *shell, int argc, char **argv)
         set_interrupt(SIG_DFL);
         /* Use _exit(), because the parent's exit handlers must not run in the
          * child. */
-        _exit(lockctl_run(argc, argv, &shell->ctl->options));
+        _exit(shell->ctl->run_line(argc, argv, &shell->ctl->options));
     }
     return wait_for(child);
 }

@@ -4,9 +4,8 @@ EXTRA_DIST += tests/sim/etcd tests/sim/fleet
 if BUILD_ARBITER
 FLEET_OBJS = $(call objects,tests/sim/etcd/*.c tests/sim/fleet/*.c)
 # The objects of the real `lockctl jobs`. tools.c replaces the rest of lockctl.
-FLEET_TOOLS = $(addprefix obj/cmd/lockctl/,locks/hold.o report/history_reader.o \
-	cluster/map.o \
-	report/refused.o jobs/jobs.o jobs/name.o jobs/reader.o)
+FLEET_TOOLS = $(addprefix obj/cmd/lockctl/,print/hold.o jobs/jobs.o \
+	read/history.o read/job_name.o read/jobs.o read/map.o read/refused.o)
 FLEET_LIBS = $(FLEET_TOOLS) obj/libhf_fsm.a \
 	obj/libhf_node.a src/audit/libhf_audit.a $(HF_LOCAL_LIBS) \
 	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) \

@@ -9,11 +9,11 @@
 #include "client/call.h"
 #include "client/remote/arbiters.h"
 #include "client/remote/remote.h"
-#include "cmd/lockctl/call.h"
-#include "cmd/lockctl/cron/user_jobs.h"
-#include "cmd/lockctl/locks/other_users.h"
-#include "cmd/lockctl/main.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/context/operand.h"
+#include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/crontab/user_jobs.h"
+#include "cmd/lockctl/read/other_users.h"
 #include "tests/sim/fleet/http_client.h"
 
 /* ---- a transport whose calls block --------------------------------------- */

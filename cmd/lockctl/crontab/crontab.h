@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Parses the text of one crontab, as crontab(5) describes it. This does no I/O.
+ */
+#ifndef LOCKCTL_CRONTAB_CRONTAB_H
+#define LOCKCTL_CRONTAB_CRONTAB_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cli/phrase.h"
+
+struct account;
+
+/* The variables that decide how a line is locked. Each is "" if it is not set.
+ */
+struct crontab_settings {
+    const char *shell; /* SHELL, or /bin/sh */
+    /* What SHELL would be if it had never been set to lockrun. */
+    const char *replaced_shell;
+    const char *real_shell;   /* LOCKRUN_SHELL */
+    const char *options;      /* LOCKRUN_OPTIONS */
+    const char *home;         /* HOME */
+    const char *store;        /* HOLDFAST_STORE */
+    const char *config;       /* HOLDFAST_CONFIG */
+    const char *classes;      /* HOLDFAST_CLASSES */
+    const char *cron_tz;      /* CRON_TZ, of cronie */
+    const char *random_delay; /* RANDOM_DELAY, of cronie */
+    bool has_lockrun_as_shell;
+};
+
+/* A line that sets a variable or runs a command. Its strings belong to the
+ * crontab. */
+struct crontab_line {
+    const struct crontab *crontab;
+    unsigned number; /* from 1 */
+    /* The offsets in the original text at which the line begins, and at which
+     * its command or value ends. */
+    size_t start;
+    size_t end;
+    struct crontab_settings settings; /* with this line's own variable */
+
+    const char *variable; /* NULL if the line runs a command */
+    const char *value;
+
+    const char *schedule; /* the time fields, with single blanks */
+    const char *user;
+    const struct account *account; /* see host.h */
+    /* What the shell gets: the command up to its first %. It may contain
+     * passwords, so do not print it. */
+    const char *command;
+    const char *input; /* what follows that %, as it is written; or "" */
+};
+
+struct crontab {
+    /* The caller sets these, and zeroes the rest. */
+    char name[300]; /* for people */
+    char user[256]; /* "" if each line names its user */
+    bool is_debian; /* The rules of Debian's cron apply. */
+    char *text;     /* allocated; the parser changes it */
+    int64_t changed_ms;
+    /* Somebody can write lines into it for a user that is not their own. */
+    bool has_other_writers;
+    struct crontab *next;
+
+    /* Why cron runs none of its lines, or "". The caller may have found a
+     * reason. */
+    char why_ignored[96];
+    unsigned lockrun_number; /* of the first SHELL=lockrun, or 0 */
+    struct crontab_line *lines;
+    size_t count;
+    size_t capacity;
+};
+
+/* Parses crontab->text. The crontab must not be moved afterwards. Returns false
+ * if out of memory. */
+bool crontab_parse(struct crontab *crontab);
+
+/* Frees the text and the lines. */
+void crontab_clear(struct crontab *crontab);
+
+/* Returns NAME:NUMBER. */
+struct phrase crontab_where(const struct crontab_line *line);
+
+/* Whether Debian's cron would refuse the time fields of the line. */
+bool crontab_has_bad_schedule(const struct crontab_line *line);
+
+/* Whether the line runs a command at the time @reboot. */
+bool crontab_is_at_reboot(const struct crontab_line *line);
+
+/* Whether the line runs a command below SHELL=lockrun, or one that has the word
+ * lockrun. */
+bool crontab_mentions_lockrun(const struct crontab_line *line);
+
+#endif

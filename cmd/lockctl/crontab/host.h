@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the crontabs of this machine, and the zone of its cron. */
+#ifndef LOCKCTL_CRONTAB_HOST_H
+#define LOCKCTL_CRONTAB_HOST_H
+
+#include "api/zone.h"
+#include "cmd/lockctl/crontab/account.h"
+#include "cmd/lockctl/crontab/crontab.h"
+
+enum { CRONTAB_BYTES_MAX = 1 << 20 };
+
+struct cron_host {
+    /* Those that cron ignores come last. */
+    struct crontab *crontabs;
+    /* The users of the lines that mention lockrun. Each such line points to its
+     * account, or has NULL if its user is unknown. */
+    struct account *accounts;
+};
+
+/*
+ * Reads /etc/crontab, /etc/cron.d and the users' crontabs, as far as they have
+ * the word lockrun. Files that we may not read are left out in silence; a
+ * user's own crontab is read with crontab(1). Clear `host` even after an error.
+ * Errors: NOMEM, UNAVAILABLE.
+ */
+enum hf_err cron_host_read(struct cron_host *host, struct hf_error *error);
+
+void cron_host_clear(struct cron_host *host);
+
+/* Returns the next line after `line` that runs a command, or NULL. To begin,
+ * pass NULL. */
+const struct crontab_line *cron_host_next(const struct cron_host *host,
+                                          const struct crontab_line *line);
+
+/* Prints the zone of the cron daemon around `now_ms`. Our own TZ does not
+ * count, since a crontab or a person may have set it. */
+void cron_host_zone(int64_t now_ms, char to[HF_ZONE_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the plain mistakes in how this machine's crontabs use lockrun. */
+#ifndef LOCKCTL_CRONTAB_MISTAKES_H
+#define LOCKCTL_CRONTAB_MISTAKES_H
+
+#include "cmd/lockctl/crontab/user_jobs.h"
+
+/*
+ * Calls model->report for each mistake, and for each line that is not watched.
+ * Sets *count to the number of lines that use lockrun. Errors: those of
+ * host_jobs_read.
+ */
+enum hf_err cron_find_mistakes(const struct user_jobs *model, unsigned *count,
+                               struct hf_error *error);
+
+/* Returns whether the line plainly takes a lock that all hosts of an arbiter
+ * share: it has the class batch or names its key, and names no store. */
+bool cron_line_is_for_fleet(const struct crontab_line *line);
+
+#endif

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Derives the jobs of one user from the crontabs of this host. */
+#ifndef LOCKCTL_CRONTAB_USER_JOBS_H
+#define LOCKCTL_CRONTAB_USER_JOBS_H
+
+#include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/crontab/host.h"
+
+/* Further lines of a user are not watched. */
+enum { USER_LINES_MAX = 500 };
+
+/* Something about a line that a person should know. */
+struct cron_finding {
+    const struct crontab_line *line;
+    /* If the line does not work: a few words that may leave this host.
+     * Otherwise NULL. */
+    const char *problem;
+    const char *found; /* may quote the line; not escaped */
+    const char *remedy;
+};
+
+/* The strings of `finding` are valid only during the call. */
+typedef void cron_report_fn(void *context, const struct cron_finding *finding);
+
+/* Where a job comes from. */
+struct job_origin {
+    const struct crontab_line *line; /* the first of its lines */
+    bool is_ambiguous;               /* Its lines have different commands. */
+};
+
+struct user_jobs {
+    /* The caller sets these, and zeroes the rest. */
+    uid_t uid;
+    struct hf_sys *sys;
+    /* The open store, for the rules of classes. If it is NULL, only lines with
+     * a built-in class become jobs, and the schedules are those for late
+     * starts. */
+    struct hf_transport *transport;
+    const char *store;      /* as --store or HOLDFAST_STORE names it, or NULL */
+    cron_report_fn *report; /* or NULL */
+    void *context;
+
+    /* Each since_ms is the last change of the job's crontabs. */
+    struct hf_cron_job *jobs;
+    struct job_origin *origins;
+    size_t count;
+    bool uses_store; /* A line has our store, even if its class is not known. */
+    char problem[HF_NOTE_SIZE]; /* the first, with its place; or "" */
+    uint32_t more_problems;
+};
+
+/* Returns a struct for root with the store of `ctl`, which may be closed. */
+struct user_jobs user_jobs_model(struct lockctl *ctl);
+
+/*
+ * Finds the jobs. Lines whose user is unknown count as root's. The origins
+ * point into `host`. Clear `jobs` even after an error. Errors: NOMEM, and those
+ * of hf_call.
+ */
+enum hf_err user_jobs_find(struct user_jobs *jobs, const struct cron_host *host,
+                           struct hf_error *error);
+
+/* Returns the origin of the job with this key, or NULL. */
+const struct job_origin *user_jobs_origin(const struct user_jobs *jobs,
+                                          const char *key);
+
+void user_jobs_clear(struct user_jobs *jobs);
+
+/* The jobs of all users whose crontabs we may read. */
+struct host_jobs {
+    struct cron_host host;
+    struct user_jobs *users; /* one for each uid; root is always the first */
+    size_t count;
+    size_t capacity;
+};
+
+/* Reads the crontabs, and finds the jobs of each user with the settings of
+ * `model`. Clear `all` even after an error. Errors: those of cron_host_read and
+ * user_jobs_find. */
+enum hf_err host_jobs_read(struct host_jobs *all, const struct user_jobs *model,
+                           struct hf_error *error);
+
+/* Returns the jobs of this user, or NULL if no line is that user's. */
+const struct user_jobs *host_jobs_of(const struct host_jobs *all, uid_t uid);
+
+void host_jobs_clear(struct host_jobs *all);
+
+#endif

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the jobs, and the hosts that list them, from the open store. */
+#ifndef LOCKCTL_READ_JOBS_H
+#define LOCKCTL_READ_JOBS_H
+
+#include "cmd/lockctl/crontab/user_jobs.h"
+#include "cmd/lockctl/read/history.h"
+
+/* Which jobs to read, besides `key` and `is_exact_key` of struct history. */
+struct job_query {
+    const char *states;         /* as in struct hf_job_query, or NULL */
+    const char *search;         /* as in struct hf_job_query, or NULL */
+    int64_t recovered_since_ms; /* as in struct hf_job_query */
+    size_t enough;   /* Read no further page after so many jobs; 0 reads all. */
+    bool wants_past; /* Also read the past runs in the stores of other users. */
+    bool skips_other_users;
+    /* Leave out the clusters that are down, and name them in ctl->missing. */
+    bool is_partial;
+};
+
+/*
+ * Adds the jobs of all pages to history->jobs, and sets *summary from the first
+ * page of our own store. Without an arbiter, this also reads the crontabs and,
+ * for root, the stores of other users. Errors: those of lockctl_call; NOMEM.
+ */
+enum hf_err jobs_read(struct lockctl *ctl, const struct job_query *query,
+                      struct history *history, struct hf_jobs_out *summary,
+                      struct hf_error *error);
+
+/* Gets the output of the job's failed run, or "". An error is only noted. */
+void jobs_read_output(struct lockctl *ctl, const struct hf_job_info *job,
+                      char to[HF_OUTPUT_SIZE]);
+
+/* Reads all pages of CRON_HOSTS. Without an arbiter, that is this host if its
+ * crontabs have a problem. The caller frees to->items, also after an error.
+ * Errors: as above. */
+enum hf_err jobs_read_hosts(struct lockctl *ctl, bool only_troubled,
+                            struct hf_cron_hosts_out *to,
+                            struct hf_error *error);
+
+/* Returns what people call the host: its identity, or on a socket its name. It
+ * points into `host`. */
+const char *jobs_host_name(const struct hf_cron_host *host);
+
+#endif
