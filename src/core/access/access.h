@@ -43,7 +43,7 @@ void hf_access_set_identity(const struct hf_op *op, struct hf_holder *who);
 /*
  * In an arbiter, mark the records of an answer that belong to another identity
  * than the client's, by setting `is_of_other` and `is_foreign` (see
- * api/request.h). Does nothing outside an arbiter.
+ * api/hold.h). Does nothing outside an arbiter.
  */
 void hf_access_mark_foreign(const struct hf_op *op, struct hf_records *records);
 

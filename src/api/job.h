@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The requests about jobs: what is expected of them, how they are doing, and
+ * their output.
+ */
+#ifndef HF_API_JOB_H
+#define HF_API_JOB_H
+
+#include "api/cron.h"
+#include "api/shard_map.h"
+#include "base/time.h"
+
+#define HF_EXPECT_OFF INT64_C(-1)
+#define HF_EXPECT_MAX_MS (INT64_C(400) * 86400000)
+
+/*
+ * The state of an expected job, which is a job that must succeed at least once
+ * in every interval, and is overdue otherwise (docs/internals/jobs.md).
+ * Points in time are in ms since 1970, by the service's clock.
+ */
+struct hf_due {
+    /* The interval in which the job must succeed. It is 0 if the job is
+     * *forgotten* (retired by a FORGET request) or its record is damaged. */
+    int64_t every_ms;
+    /* When the job was first expected, or when it was forgotten. */
+    int64_t since_ms;
+    int64_t ok_ms; /* When the job last succeeded; 0 if it never has. */
+    /* The time from ok_ms, or else from since_ms, to the answer. */
+    int64_t age_ms;
+    /* The time at which a run was refused its key; 0 if no refusal since the
+     * last success is known. */
+    int64_t tried_ms;
+    bool is_overdue;
+    /* An operator has said that the job is no longer expected. */
+    bool is_forgotten;
+};
+struct hf_expectation {
+    char key[HF_KEY_SIZE];
+    /* A hash of the identity that first expected the job. */
+    char by[HF_KEY_HASH_SIZE];
+    struct hf_due due;
+};
+
+/* The answer to EXPECT and FORGET: what was expected of the job before the
+ * request, as one item, or none. */
+struct hf_expectations {
+    struct hf_expectation *items;
+    size_t count;
+};
+struct hf_forget_in {
+    bool dry_run;
+    /* Delete the job's record to make room for another, if hf_job_may_evict
+     * allows that. If not, the answer is BUSY. Not on the wire. */
+    bool evicts;
+};
+
+/* How a job is doing, the worst first; hf_job_status_of in
+ * core/job/job_status.h decides. */
+enum hf_job_state {
+    HF_JOB_FAILED,
+    HF_JOB_LOST,
+    HF_JOB_OVERDUE,
+    HF_JOB_REMOVED,  /* No crontab has its line any more. */
+    HF_JOB_CONFLICT, /* Crontabs disagree about it. */
+    HF_JOB_RUNNING,
+    HF_JOB_PAUSED,
+    HF_JOB_NEW, /* It is in a crontab, and has not run yet. */
+    HF_JOB_OK,
+    HF_JOB_RETIRED /* There is nothing to report; see FORGET. */
+};
+enum { HF_JOB_STATES = HF_JOB_RETIRED + 1 };
+extern const char *const hf_job_state_names[]; /* "failed", ..., NULL */
+/* The states that need a person, in the form of hf_job_query.states. */
+#define HF_JOB_PROBLEMS "failed,lost,overdue,removed,conflict"
+#define HF_JOB_ALL_STATES HF_JOB_PROBLEMS ",running,paused,new,ok,retired"
+
+static inline bool hf_job_is_problem(int state)
+{
+    return state < HF_JOB_RUNNING;
+}
+
+enum {
+    HF_JOBS_PAGE = 100, /* So many jobs always fit into an arbiter's answer. */
+    /* Clocks that differ by more than this cannot tell what is overdue. */
+    HF_DUE_SKEW_MS = 3000,
+    HF_OUTPUT_SIZE = 4096 + 1
+};
+
+/* The failure that a success has ended. It is kept until the next failure, so
+ * that a reader who polls misses none. All zeros if there is none. */
+struct hf_recovery {
+    int64_t at_ms; /* the success, by the service's clock, in ms since 1970 */
+    struct hf_cause cause;
+    char host[64]; /* as from hf_holder_where, but escaped and cut */
+};
+
+/* One job in the answer to JOB_LIST. */
+struct hf_job_info {
+    /* The key, and the last run that has ended. If there is none, then
+     * last.who.since_wall_ms is 0. A lost run has neither token nor result. */
+    struct hf_hold_info last;
+    /* The run that is in progress; run.started_ms is 0 if there is none. */
+    struct hf_job_start running;
+    int state;             /* enum hf_job_state */
+    uint32_t failures;     /* how many runs in a row have failed or were lost */
+    struct hf_cause cause; /* how the last run ended, or "" */
+    char why[384];         /* about a problem or a pause; not escaped */
+    bool has_output;       /* OUTPUT_SHOW has the output of the last run. */
+    struct hf_due due;
+    char schedule[HF_SCHEDULE_SIZE]; /* "" unless it is watched */
+    /* The next scheduled time that no period or freeze skips, or 0. */
+    int64_t next_ms;
+    char cluster[HF_CLUSTER_NAME_SIZE];
+    struct hf_recovery recovery;
+    bool is_reserved; /* A class reserves the key. Set only with `alias`. */
+    /* A keyed hash that stands for the key without revealing it. It is ""
+     * unless the caller sees all keys. */
+    char alias[16 + 1]; /* hex digits */
+};
+
+/*
+ * The input of JOB_LIST, whose `key` is a prefix or, with `exact_key`, the name
+ * of a job (hf_key_matches). A filter that is "" matches all jobs.
+ */
+struct hf_job_query {
+    /* Any part of the key, the host or the program, in any case. */
+    char search[HF_KEY_SIZE];
+    /* The host name or the identity of the last or the current run. */
+    char host[HF_IDENTITY_SIZE];
+    /* The states to list, separated by commas; "" means all but "retired". */
+    char states[96];
+    /* If not 0, also list the jobs of other states whose recovery.at_ms is at
+     * least this. */
+    int64_t recovered_since_ms;
+    char after[HF_KEY_SIZE]; /* the last key of the previous page */
+    /* The most jobs in the answer; 0 means HF_JOBS_PAGE. Not on the wire. */
+    uint32_t limit;
+    /* Set by an arbiter's own poll: how long the store has served without an
+     * outage; see core/cron/cron_expiry.h. Not on the wire. */
+    struct hf_duration served_for;
+    /* Without an arbiter: the jobs of this machine's crontabs, of any number
+     * and with their since_ms, or NULL. Not on the wire. */
+    const struct hf_cron_list *crontabs;
+};
+struct hf_jobs_out {
+    struct hf_job_info *items; /* ordered by key */
+    size_t count;
+    bool more; /* Another page follows. */
+    /* On a first page: how many jobs in each state pass all filters except
+     * `states`. */
+    uint64_t totals[HF_JOB_STATES];
+    int64_t now_ms; /* the service's clock, in ms since 1970 */
+    /* The cluster is sealed, so it may have lost records. */
+    bool is_sealed;
+    /* Keys are moving between clusters, so a job may be missing or doubled. */
+    bool is_moving;
+    /* Within the last day, a job ran without getting a record, because its
+     * identity had too many. */
+    bool has_unrecorded;
+    /* For an arbiter's own poll: how many hosts are silent, and how many others
+     * have a problem. Not on the wire. */
+    uint64_t silent_hosts;
+    uint64_t failing_hosts;
+};
+
+/* The input of OUTPUT_PUT, and the answer to OUTPUT_SHOW. */
+struct hf_job_output {
+    uint64_t token;            /* of the run that has printed it */
+    char text[HF_OUTPUT_SIZE]; /* in the form of hf_escape_tail */
+};
+
+/*
+ * The records of jobs on their way to another cluster (core/job/op_job_move.c).
+ * A list has at most HF_JOB_COPIES_MAX, and fits into one request.
+ */
+enum { HF_JOB_RECORD_SIZE = HF_STORE_VALUE_BYTES_MAX, HF_JOB_COPIES_MAX = 15 };
+struct hf_job_copy {
+    char key[HF_KEY_SIZE];
+    /* The record as it is stored. For JOB_IMPORT, "" deletes the record. */
+    char record[HF_JOB_RECORD_SIZE];
+};
+struct hf_job_copies {
+    struct hf_job_copy *items;
+    size_t count;
+};
+
+#endif
