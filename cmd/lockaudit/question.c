@@ -108,45 +108,39 @@ enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          error);
 }
 
-static void time_json(struct hf_json *json, const char *name, int64_t ms)
-{
-    if (ms == 0 || ms == INT64_MAX)
-        hf_json_null(json, name);
-    else
-        hf_json_text(json, name, hf_utc_print_ms(ms, 3).text);
-}
+/* A hold or a wait is a part of a run, and has its names (hf_run_fields). */
+#define SPAN(name, member, kind)                                               \
+    HF_FIELD_AS(name, struct hf_audit_span, member, kind, OPTIONAL)
+#define NAMES(name, member, need, names)                                       \
+    HF_FIELD_NAMES_AS(name, struct hf_audit_span, member, need, names)
+static const struct hf_field span_fields[] = {
+    SPAN("or_earlier", is_bound, BOOL),
+    SPAN("surely_until_ms", sure_ms, I64),
+    NAMES("ended_by", end, OPTIONAL, hf_why_names),
+    SPAN("key", key, TEXT),
+    SPAN("token", token, DECIMAL),
+    NAMES("mode", who.mode, ALWAYS, hf_mode_names),
+    SPAN("class", who.class_name, TEXT),
+    SPAN("identity", who.identity, TEXT),
+    SPAN("host", who.host, TEXT),
+    SPAN("pid", who.pid, U32),
+    SPAN("uid", who.uid, U32),
+    SPAN("program", who.program, TEXT),
+    SPAN("note", who.note, TEXT),
+    NAMES("outcome", result.ending, ALWAYS, hf_ending_names),
+    SPAN("status", result.status, U32),
+    SPAN("asked_by", force.asked_by, TEXT),
+    SPAN("approved_by", force.approved_by, TEXT),
+    SPAN("reason", force.reason, TEXT),
+    HF_FIELD_END,
+};
 
 static void span_json(const struct hf_audit_span *span, struct hf_json *json)
 {
-    time_json(json, "since", span->since_ms);
-    time_json(json, "until", span->until_ms);
-    if (span->kind == HF_SPAN_GAP)
-        return;
-    hf_json_bool(json, "or_earlier", span->is_bound);
-    time_json(json, "surely_until", span->sure_ms);
-    hf_json_text(json, "end", hf_why_names[span->end]);
-    hf_json_text(json, "key", span->key);
-    if (span->token)
-        hf_json_decimal(json, "token", span->token);
-    else if (span->kind == HF_SPAN_HOLD)
-        return;
-    hf_json_text(json, "mode", hf_mode_names[span->who.mode]);
-    hf_json_text(json, "class", span->who.class_name);
-    if (span->who.identity[0])
-        hf_json_text(json, "identity", span->who.identity);
-    hf_json_text(json, "host", span->who.host);
-    hf_json_u64(json, "pid", span->who.pid);
-    hf_json_u64(json, "uid", span->who.uid);
-    hf_json_text(json, "program", span->who.program);
-    hf_json_text(json, "note", span->who.note);
-    hf_json_text(json, "outcome", hf_ending_names[span->result.ending]);
-    if (span->result.ending)
-        hf_json_u64(json, "status", span->result.status);
-    if (span->force.approved_by[0]) {
-        hf_json_text(json, "asked_by", span->force.asked_by);
-        hf_json_text(json, "approved_by", span->force.approved_by);
-        hf_json_text(json, "reason", span->force.reason);
-    }
+    hf_json_i64(json, "since_ms", span->since_ms);
+    hf_json_i64(json, "until_ms", span->until_ms);
+    if (span->kind != HF_SPAN_GAP)
+        hf_json_fields(json, span_fields, span);
 }
 
 void question_json(const struct question *question, struct hf_json *json)
@@ -157,8 +151,8 @@ void question_json(const struct question *question, struct hf_json *json)
     const struct hf_span_list *found = &question->spans.found;
 
     hf_json_text(json, "key", question->source.key);
-    time_json(json, "from", question->spans.window.first_ms);
-    time_json(json, "until", question->spans.window.last_ms);
+    hf_json_i64(json, "from_ms", question->spans.window.first_ms);
+    hf_json_i64(json, "until_ms", question->spans.window.last_ms);
     for (size_t kind = 0; kind < sizeof(names) / sizeof(*names); kind++) {
         hf_json_array(json, names[kind]);
         for (size_t i = 0; i < found->count; i++) {

@@ -64,7 +64,7 @@ static const char *const error_names[] = {
         HF_FIELD_AS("ran_ms", type, at ran_ms, I64, OPTIONAL),                 \
         HF_FIELD_AS("waited_ms", type, at waited_ms, I64, OPTIONAL)
 
-static const struct hf_field info_fields[] = {
+const struct hf_field hf_hold_fields[] = {
     INFO(struct hf_hold_info, ),
     RESULT(struct hf_hold_info, result.),
     HF_FIELD(struct hf_hold_info, refused, U32, OPTIONAL),
@@ -81,7 +81,7 @@ static const struct hf_field info_fields[] = {
         HF_FIELD_AS("approved_by", type, at approved_by, TEXT, OPTIONAL),      \
         HF_FIELD_AS("reason", type, at reason, TEXT, OPTIONAL)
 
-static const struct hf_field force_fields[] = {
+const struct hf_field hf_force_fields[] = {
     APPROVAL(struct hf_force, approval.),
     HF_FIELD(struct hf_force, fenced, BOOL, ALWAYS),
     HF_FIELD(struct hf_force, asked_as, TEXT, ALWAYS),
@@ -94,7 +94,7 @@ static const struct hf_field force_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-static const struct hf_field event_fields[] = {
+const struct hf_field hf_event_fields[] = {
     HF_FIELD_NAMES_AS("event", struct hf_event, kind, ALWAYS, hf_event_names),
     HF_FIELD_AS("revision", struct hf_event, revision, U64, ALWAYS),
     HF_FIELD_AS("at_ms", struct hf_event, wall_ms, I64, OPTIONAL),
@@ -131,7 +131,7 @@ const struct hf_field hf_wire_problem_fields[] = {
 #define UNSURE MEMBER("unsure", session.was_unsure, BOOL, OPTIONAL)
 #define HOLDERS(at)                                                            \
     HF_FIELD_LIST_AS("holders", struct hf_request, at.infos, at.info_count,    \
-                     OPTIONAL, info_fields)
+                     OPTIONAL, hf_hold_fields)
 #define WAITING(at) MEMBER("waiting", at.waiting, U64, OPTIONAL)
 #define HOLD                                                                   \
     MEMBER("token", in.hold.token, DECIMAL, OPTIONAL),                         \
@@ -175,7 +175,7 @@ static const struct hf_field DESCRIBE_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-static const struct hf_field risk_fields[] = {
+const struct hf_field hf_risk_fields[] = {
     HF_FIELD_AS("class", struct hf_class, name, TEXT, ALWAYS),
     HF_FIELD_AS("owner", struct hf_class, waiver.owner, TEXT, ALWAYS),
     HF_FIELD_AS("expires", struct hf_class, waiver.expires, TEXT, ALWAYS),
@@ -185,7 +185,7 @@ static const struct hf_field risk_fields[] = {
 #define RISK_in nothing
 static const struct hf_field RISK_out[] = {
     HF_FIELD_LIST_AS("risks", struct hf_request, out.risks.items,
-                     out.risks.count, ALWAYS, risk_fields),
+                     out.risks.count, ALWAYS, hf_risk_fields),
     MEMBER("more", out.risks.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
@@ -364,7 +364,7 @@ static const struct hf_field EXPECT_out[] = {
 
 #define JOB_INFO(name, member, kind)                                           \
     HF_FIELD_AS(name, struct hf_job_info, member, kind, OPTIONAL)
-static const struct hf_field job_info_fields[] = {
+const struct hf_field hf_job_info_fields[] = {
     HF_FIELD_AS("key", struct hf_job_info, last.key, TEXT, ALWAYS),
     HF_FIELD_NAMES(struct hf_job_info, state, ALWAYS, hf_job_state_names),
     JOB_INFO("cause", cause.text, TEXT),
@@ -409,7 +409,7 @@ static const struct hf_field JOB_LIST_in[] = {
 static const struct hf_field JOB_LIST_out[] = {
     MISSING,
     HF_FIELD_LIST_AS("jobs", struct hf_request, out.jobs.items, out.jobs.count,
-                     ALWAYS, job_info_fields),
+                     ALWAYS, hf_job_info_fields),
     MEMBER("more", out.jobs.more, BOOL, OPTIONAL),
     MEMBER("total_failed", out.jobs.totals[HF_JOB_FAILED], U64, OPTIONAL),
     MEMBER("total_lost", out.jobs.totals[HF_JOB_LOST], U64, OPTIONAL),
@@ -444,7 +444,7 @@ static const struct hf_field CRON_SYNC_in[] = {
     HF_FIELD_END,
 };
 #define CRON_SYNC_out nothing
-static const struct hf_field cron_host_fields[] = {
+const struct hf_field hf_cron_host_fields[] = {
     HF_FIELD_AS("host_id", struct hf_cron_host, id, TEXT, ALWAYS),
     HF_FIELD(struct hf_cron_host, identity, TEXT, ALWAYS),
     HF_FIELD(struct hf_cron_host, host, TEXT, ALWAYS),
@@ -461,7 +461,7 @@ static const struct hf_field CRON_HOSTS_in[] = {
 };
 static const struct hf_field CRON_HOSTS_out[] = {
     HF_FIELD_LIST_AS("cron_hosts", struct hf_request, out.cron_hosts.items,
-                     out.cron_hosts.count, ALWAYS, cron_host_fields),
+                     out.cron_hosts.count, ALWAYS, hf_cron_host_fields),
     MEMBER("more", out.cron_hosts.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
@@ -504,7 +504,7 @@ static const struct hf_field FORCE_LIST_in[] = {
 static const struct hf_field FORCE_LIST_out[] = {
     MISSING,
     HF_FIELD_LIST_AS("requests", struct hf_request, out.forces.items,
-                     out.forces.count, ALWAYS, force_fields),
+                     out.forces.count, ALWAYS, hf_force_fields),
     MEMBER("more", out.forces.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
@@ -545,7 +545,7 @@ static const struct hf_field WATCH_in[] = {
 };
 static const struct hf_field WATCH_out[] = {
     HF_FIELD_LIST_AS("events", struct hf_request, out.watch.events,
-                     out.watch.event_count, ALWAYS, event_fields),
+                     out.watch.event_count, ALWAYS, hf_event_fields),
     MEMBER("revision", out.watch.revision, U64, OPTIONAL),
     MEMBER("more", out.watch.more, BOOL, OPTIONAL),
     MEMBER("missed", out.watch.missed, BOOL, OPTIONAL),
@@ -820,4 +820,9 @@ bool hf_wire_has_query(const struct hf_wire_row *row)
 {
     return strcmp(row->method, "GET") == 0 ||
            strcmp(row->method, "DELETE") == 0;
+}
+
+void hf_json_answer(struct hf_json *json, const struct hf_request *request)
+{
+    hf_json_fields(json, hf_wire_rows[request->kind].out, request);
 }

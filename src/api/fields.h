@@ -28,6 +28,17 @@ extern const struct hf_wire_row hf_wire_rows[HF_REQUEST_COUNT];
  */
 bool hf_wire_has_query(const struct hf_wire_row *row);
 
+/* Add the members of the request's answer to the open object. */
+void hf_json_answer(struct hf_json *json, const struct hf_request *request);
+
+/* The records in answers. The tools print them from these tables too. */
+extern const struct hf_field hf_hold_fields[];  /* struct hf_hold_info */
+extern const struct hf_field hf_force_fields[]; /* struct hf_force */
+extern const struct hf_field hf_event_fields[]; /* struct hf_event */
+extern const struct hf_field hf_risk_fields[];  /* struct hf_class */
+extern const struct hf_field hf_job_info_fields[];
+extern const struct hf_field hf_cron_host_fields[];
+
 /* The body of an HTTP error response. */
 struct hf_wire_problem {
     char title[64];

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Each row of an audit trail is a change to a key, or a fact about the trail
- * itself, such as a gap. A row's JSON line uses the same names as `lockctl
- * watch --json`, so audit/change.c can read both. lockaudit(1), "Rows",
- * describes the members.
+ * itself, such as a gap. lockaudit(1), "Rows", describes the members.
  */
 #ifndef HF_API_ROW_H
 #define HF_API_ROW_H

@@ -8,7 +8,7 @@
 #include "base/field.h"
 
 static const struct hf_field fields[] = {
-    HF_FIELD(struct hf_audit_change, change, TEXT, ALWAYS),
+    HF_FIELD(struct hf_audit_change, change, TEXT, OPTIONAL),
     HF_FIELD(struct hf_audit_change, key, TEXT, OPTIONAL),
     HF_FIELD(struct hf_audit_change, at_revision, DECIMAL, OPTIONAL),
     HF_FIELD(struct hf_audit_change, token, DECIMAL, OPTIONAL),
@@ -17,6 +17,9 @@ static const struct hf_field fields[] = {
     HF_FIELD(struct hf_audit_change, seen_us, U64, OPTIONAL),
     HF_FIELD(struct hf_audit_change, trusted_until_us, U64, OPTIONAL),
     HF_FIELD(struct hf_audit_change, cluster, TEXT, OPTIONAL),
+    /* An event of `lockctl watch` has other names for these two than a row. */
+    HF_FIELD_AS("event", struct hf_audit_change, change, TEXT, OPTIONAL),
+    HF_FIELD_AS("revision", struct hf_audit_change, at_revision, U64, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -80,6 +83,8 @@ enum hf_err hf_audit_change_read(const char *line, size_t size,
 {
     enum hf_err err = hf_field_decode(fields, line, size, change, error);
 
+    if (!err && !change->change[0])
+        return hf_error_set(error, HF_ERR_USAGE, "\"change\" is missing");
     return err ? err : classify(change, error);
 }
 

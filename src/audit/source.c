@@ -196,7 +196,7 @@ static void fill_trail_request(const struct reading *reading,
     page->in.trail.last = source->last;
     page->in.trail.skip_runs = source->skip_runs;
     page->in.trail.from_ms = source->from_ms;
-    page->in.trail.wants_runs = source->spans != NULL;
+    page->in.trail.wants_runs = source->spans || source->take_run;
     if (source->window) {
         page->in.trail.from_ms =
             MAX(source->window->first_ms - HF_AUDIT_SKEW_MS, 0);
@@ -220,11 +220,16 @@ static enum hf_err emit_page(struct reading *reading,
     for (size_t i = 0; i < out->row_count; i++)
         if (emit_row(source, &out->rows[i], error))
             return error->code;
-    for (size_t i = 0; source->spans && i < out->run_count; i++)
-        if (hf_key_matches(out->runs[i].key, source->key,
-                           source->is_exact_key) &&
-            hf_spans_add_run(source->spans, &out->runs[i], error))
+    for (size_t i = 0; i < out->run_count; i++) {
+        const struct hf_run *run = &out->runs[i];
+
+        if (!hf_key_matches(run->key, source->key, source->is_exact_key))
+            continue;
+        if (source->take_run)
+            source->take_run(source, run);
+        else if (source->spans && hf_spans_add_run(source->spans, run, error))
             return error->code;
+    }
     return HF_ERR_OK;
 }
 

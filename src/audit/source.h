@@ -28,6 +28,9 @@ struct hf_source {
     enum hf_err (*take)(struct hf_source *source,
                         const struct hf_audit_row *row, struct hf_error *error);
     struct hf_spans *spans;
+    /* If this is set beside `take`, an arbiter's trail gives it whole runs
+     * instead of their changes. Other sources have only changes. */
+    void (*take_run)(void *source, const struct hf_run *run);
     struct hf_sys *sys;
     /* NULL if the store could not be opened; `away` then has the error. */
     struct hf_transport *transport;

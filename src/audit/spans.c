@@ -146,10 +146,10 @@ static void add_uncertain_times(struct hf_spans *spans,
 }
 
 static void add_wait_span(struct hf_spans *spans,
-                          const struct hf_audit_span *hold)
+                          const struct hf_audit_span *hold, int64_t queued_ms)
 {
     struct hf_audit_span wait = {.kind = HF_SPAN_WAIT,
-                                 .since_ms = hold->queued_ms,
+                                 .since_ms = queued_ms,
                                  .end = HF_WHY_GRANTED,
                                  .who = hold->who};
 
@@ -233,12 +233,9 @@ static void add_spans_of_run(void *context, const struct hf_run *run)
     struct hf_audit_span span = {.kind = HF_SPAN_WAIT,
                                  .since_ms = run->who.since_wall_ms,
                                  .until_ms = run->until_ms,
-                                 .latest_ms = run->until_ms,
                                  .sure_ms = run->sure_ms,
                                  .sure_since_ms = run->who.since_wall_ms,
                                  .end = run->ended_by,
-                                 .epoch = ended->epoch,
-                                 .revision = ended->revision,
                                  .token = run->token,
                                  .who = run->who,
                                  .force = run->force,
@@ -261,16 +258,13 @@ static void add_spans_of_run(void *context, const struct hf_run *run)
     }
     if (run->token || hf_run_is_anonymous(run)) {
         span.kind = HF_SPAN_HOLD;
-        span.queued_ms = run->steps[HF_RUN_QUEUED].time_ms;
         spans->was_ever_held = true;
         bound_start(spans, run, &span);
         add_uncertain_times(spans, run);
-    } else if (span.end == HF_WHY_NOT_STARTED) {
-        span.kind = HF_SPAN_NOT_STARTED;
+        if (run->steps[HF_RUN_QUEUED].time_ms)
+            add_wait_span(spans, &span, run->steps[HF_RUN_QUEUED].time_ms);
     }
-    if (span.queued_ms)
-        add_wait_span(spans, &span);
-    if (span.kind != HF_SPAN_NOT_STARTED || spans->wants_not_started)
+    if (span.kind == HF_SPAN_HOLD || span.end != HF_WHY_NOT_STARTED)
         add_span(spans, &span);
 }
 

@@ -16,12 +16,7 @@
  * of a local SQLite store has at most half as many. */
 enum { HF_SPANS_MAX = 100000 };
 
-enum hf_span_kind {
-    HF_SPAN_HOLD,
-    HF_SPAN_WAIT,
-    HF_SPAN_GAP,
-    HF_SPAN_NOT_STARTED
-};
+enum hf_span_kind { HF_SPAN_HOLD, HF_SPAN_WAIT, HF_SPAN_GAP };
 
 struct hf_audit_span {
     enum hf_span_kind kind;
@@ -34,17 +29,9 @@ struct hf_audit_span {
      * if we know the start of a hold only from another arbiter's clock, which
      * may be wrong. */
     int64_t sure_since_ms;
-    /* A hold had certainly ended by this time. That is later than `until_ms` if
-     * we know the end of the hold only from another arbiter's clock, which may
-     * be wrong. */
-    int64_t latest_ms;
     /* Why a hold or wait ended, or HF_WHY_NONE if it has not ended. */
     enum hf_why end;
     enum hf_gap_kind gap; /* only for HF_SPAN_GAP */
-    /* When the holder began to wait, or 0 if no wait is known. */
-    int64_t queued_ms;
-    uint32_t epoch; /* with `revision`, the position of the end; or 0 */
-    uint64_t revision;
     char key[HF_KEY_SIZE];
     uint64_t token; /* 0 in a hold whose holder is not known */
     struct hf_holder who;
@@ -61,7 +48,6 @@ struct hf_span_list {
 /* Set `window` and zero the other members; call hf_spans_clear at the end. */
 struct hf_spans {
     struct hf_time_range window;
-    bool wants_not_started;
     /*
      * The result, sorted by key and start. Gaps have no key, so they come
      * first.

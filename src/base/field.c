@@ -10,7 +10,6 @@
 
 #include "base/array.h"
 #include "base/hex.h"
-#include "base/json.h"
 #include "base/utf8.h"
 
 static bool size_is_right(const struct hf_field *field)
@@ -170,11 +169,12 @@ static enum hf_err add_value(const struct hf_field *field, const uint8_t *at,
     return HF_ERR_INTERNAL;
 }
 
-enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
-                            struct hf_buf *to)
+/* Append the members that are present. `has_members` says whether the object
+ * has any yet, and is updated. */
+static enum hf_err add_members(const struct hf_field *fields,
+                               const void *record, bool *has_members,
+                               struct hf_buf *to)
 {
-    const char *before = "{\"";
-
     for (const struct hf_field *field = fields; field->name; field++) {
         const uint8_t *at = (const uint8_t *)record + field->offset;
         bool is_present = field->need == HF_FIELD_ALWAYS ||
@@ -188,13 +188,43 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
             hf_is_zero(at, field->kind == HF_FIELD_TEXT ? 1 : field->size))
             continue;
         hf_assert(hf_field_is_sound(field));
-        hf_buf_add(to, before, 2);
+        hf_buf_add_str(to, *has_members ? ",\"" : "\"");
         hf_buf_add_str(to, field->name);
         hf_buf_add(to, "\":", 2);
         err = add_value(field, at, to);
         if (err)
             return err;
-        before = ",\"";
+        *has_members = true;
     }
-    return hf_buf_add_str(to, before[0] == '{' ? "{}" : "}");
+    return HF_ERR_OK;
+}
+
+enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
+                            struct hf_buf *to)
+{
+    bool has_members = false;
+    enum hf_err err;
+
+    hf_buf_add(to, "{", 1);
+    err = add_members(fields, record, &has_members, to);
+    return err ? err : hf_buf_add(to, "}", 1);
+}
+
+void hf_json_fields(struct hf_json *json, const struct hf_field *fields,
+                    const void *record)
+{
+    enum hf_err err;
+
+    hf_assert(json->depth && !json->is_array[json->depth]);
+    err = add_members(fields, record, &json->has_value[json->depth], json->to);
+    if (err)
+        json->to->failed = err;
+}
+
+void hf_json_record(struct hf_json *json, const char *name,
+                    const struct hf_field *fields, const void *record)
+{
+    hf_json_object(json, name);
+    hf_json_fields(json, fields, record);
+    hf_json_object_end(json);
 }

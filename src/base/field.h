@@ -14,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json.h"
 
 enum hf_field_kind {
     HF_FIELD_TEXT,    /* char[size], NUL-terminated; UTF-8 in JSON */
@@ -124,6 +125,16 @@ bool hf_field_is_sound(const struct hf_field *field);
  */
 enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
                             struct hf_buf *to);
+
+/*
+ * Like hf_field_encode, within a document, whose buffer remembers any error.
+ * hf_json_fields adds the members of `record` to the open object, and
+ * hf_json_record adds them as an object of their own.
+ */
+void hf_json_fields(struct hf_json *json, const struct hf_field *fields,
+                    const void *record);
+void hf_json_record(struct hf_json *json, const char *name,
+                    const struct hf_field *fields, const void *record);
 
 enum { HF_FIELD_BYTES_MAX = 1 << 20, HF_FIELD_DEPTH_MAX = 4 };
 

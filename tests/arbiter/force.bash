@@ -107,7 +107,7 @@ fenced_at_once() {
     within 10 is_in_events '"event":"forced"[^}]*"asked_by":"alice","approved_by":"bob","reason":"hangs on NFS"'
     lacks "$D/body" '"released"'
     exits 0 '"approved_by":"bob"' lockctl --json history $key
-    [ "$(grep -o '"state":"forced"' <<<"$output" | wc -l)" = 1 ]
+    [ "$(grep -o '"ended_by":"forced"' <<<"$output" | wc -l)" = 1 ]
     logged 'asked_by=alice approved_by=bob reason=hangs on NFS'
 }
 is_in_events() { ask GET "/v1/events?after=$after" | grep -- "$1"; }

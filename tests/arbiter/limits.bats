@@ -46,9 +46,9 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     alone
     local until started
     within 60 lockctl freeze t/ --until=2s --reason=short --json >"$D/freeze"
-    until=$(grep -oP '"until":"\K[^"]*' "$D/freeze")
+    until=$(grep -oP '"until_ms":\K\d+' "$D/freeze")
     started=$(lockrun --key=t/n/k -w 10m -- date +%s)
-    ((started >= $(date -d "$until" +%s)))
+    ((started >= until / 1000))
     exits 0 'nothing is frozen' lockctl ls --frozen
     exits 64 'leave out PREFIX' lockctl ls --frozen t/
     exits 1 'there is no freeze of t/' lockctl thaw t/
@@ -70,7 +70,7 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     export TZ=UTC
     local day=$(date -d '+9 days' +%F) clock=$(date -d '-2 hours' +%R) bad
     exits 0 "until ${day}T16:30:00" lockctl freeze -n t/ --reason=x --until="${day}T18:30+02:00"
-    TZ=XYZ-3 exits 0 "${day}T15:30:00" lockctl freeze -n t/ --reason=x --until="$day 18:30" --json
+    TZ=XYZ-3 exits 0 "\"until_ms\":$(date -d "$day 15:30" +%s)000" lockctl freeze -n t/ --reason=x --until="$day 18:30" --json
     exits 0 "T$clock:00" lockctl freeze -n t/ --reason=x --until="$clock"
     for bad in 18 soon 25:00 2030-02-30T10:00 2020-01-01T10:00 400d forever; do
         exits 64 '' lockctl freeze t/ --reason=x --until=$bad
@@ -144,7 +144,7 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     done
     within 60 has_waiters t/n/k 2
     exits 88 '(waiters: 2)' lockrun --class=few --key=t/n/k -w 1m -- true
-    exits 0 '"holds":5,"waiters":2,"refused":2,"quota":{"holds":5,"waiters":2,"rate":null}' \
+    exits 0 '"holds":5,"holds_max":5,"waiters":2,"waiters_max":2,"refused":2}' \
         lockctl quota --json t/n/
     answers 204 DELETE "/v1/locks/t/n/k?token=$token"
     wait "${pids[-1]}"
@@ -179,4 +179,26 @@ session_works() {
         "timeout 60 sh -c 'until lockctl class show import; do sleep 0.05; done'"
     recipe holdfast-limits.7 'lockctl freeze' | session_works
     recipe holdfast-limits.7 'lockctl quota' | session_works
+}
+
+@test "--json prints each record as the arbiter sends it" {
+    # is_sent PATH LIST ITEMS COMMAND...: the first of the command's ITEMS has all members of
+    # the first item in the LIST of the answer to PATH.
+    is_sent() {
+        answers 200 GET "/v1/$1" >/dev/null
+        lockctl --json "${@:4}" | python3 -c 'import json, sys
+sent = json.load(open(sys.argv[1]))[sys.argv[2]][0]
+printed = json.load(sys.stdin)[sys.argv[3]][0]
+for name in sent.keys() - {"age_ms", "remaining_ms"}:
+    assert printed[name] == sent[name], name' "$D/body" "$2" "$3"
+    }
+    arbiter_start
+    lockrun --key=t/n/ran -- true
+    answers 201 POST /v1/locks/t/n/k '{"secret":"5ec2e75ec2e75ec2e75ec2e75ec2e700"}'
+    lockctl freeze u/ --until=1h --reason=x
+    is_sent locks holders holds ls
+    is_sent jobs jobs jobs jobs
+    is_sent freezes freezes freezes ls --frozen
+    within 30 is_sent 'trail?runs=true' runs runs history
+    [[ $(lockctl show t/n/k --json; lockctl history --json) != *5ec2e7* ]]
 }

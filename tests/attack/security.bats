@@ -176,7 +176,7 @@ END
     runs as_nobody lockctl ls
     [ "$status" = 77 ]
     [[ $output != *t/n/k* ]]
-    [[ $(lockctl show t/n/k --json) == *'"state":"live","mode":"exclusive","token":"'$token\"* ]]
+    [[ $(lockctl show t/n/k --json) == *'"state":"live","kind":"hold","key":"t/n/k","token":"'$token\"* ]]
     ends one "$started"
 }
 

@@ -40,7 +40,12 @@ on_a_store() {
 }
 
 @test "--at accepts local, ISO and relative times, and handles changes of daylight saving time" {
-    means() { gives 2 "\"from\":\"$2Z\",\"until\":\"$3Z\"" who k --json --at "$1"; }
+    # utc NAME: print the first time NAME in $output as text.
+    utc() { date -u +%FT%T.%3N -d "@$(sed -nE "s/^[^[]*\"$1\":([0-9]+)([0-9]{3}).*/\1.\2/p" <<<"$output")"; }
+    means() {
+        gives 2 '"from_ms":' who k --json --at "$1"
+        [[ $(utc from_ms) == $2 && $(utc until_ms) == $3 ]]
+    }
     export TZ=CET-1CEST,M3.5.0,M10.5.0/3
     means '2020-06-01 2:13' 2020-06-01T00:13:00.000 '*T00:13:59.999'
     means 2020-06-01T02:13:05Z '*T02:13:05.000' '*T02:13:05.999'
@@ -106,7 +111,7 @@ on_a_store() {
     for end in 'released 1' 'ended 1' 'handed-over 2'; do
         story '01:00 watching' '01:10 granted 1' '01:20 revoked 1 asked_by=a approved_by=b' \
             "01:30 $end"
-        gives 0 '"end":"forced"' who t/n/k --json --at '2020-06-01 01:10'
+        gives 0 '"ended_by":"forced"' who t/n/k --json --at '2020-06-01 01:10'
     done
 }
 

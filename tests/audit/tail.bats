@@ -332,8 +332,8 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     exits 2 'gap between' lockaudit who t/n/a --at "$lost"
     HOLDFAST_AUDIT= exits 2 'gap between' lockaudit who t/n/a --at "$lost"
     # The hold that was running at the restore is shown, with an unknown end.
-    exits 0 '"state":"unknown"' lockctl history t/n/b --json
-    exits 0 '"state":"released"' lockctl history t/n/a --json
+    exits 0 '"ended_by":"unknown"' lockctl history t/n/b --json
+    exits 0 '"ended_by":"released"' lockctl history t/n/a --json
     exits 0 '"runs":1,"failures":0' answers 200 GET '/v1/trail?prefix=t/n/a&last=1'
 }
 
@@ -374,7 +374,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     advance
     wait "$job"
     [ "$(grep -o '"key":"[^"]*' "$D/watched" | sort -u | wc -l)" = 1200 ]
-    [ "$(HOLDFAST_AUDIT= lockctl history --json | grep -o '"outdated"' | wc -l)" = 1200 ]
+    [ "$(HOLDFAST_AUDIT= lockctl history --json | grep -o '"ended_by":"epoch"' | wc -l)" = 1200 ]
     HOLDFAST_AUDIT= exits 0 'holds 1200, keys 1200, gaps 0' lockaudit check
     lockaudit tail --once
     lockaudit export | grep '"cause":"epoch"' | grep -o '"key":"[^"]*' | sort >"$D/keys"

@@ -274,7 +274,7 @@ COLUMNS=60 lockctl ls | grep '^t/k  live .* nobody '
 lockctl ls --sort=age | grep '^t/k '
 lockctl show t/k | grep '^why  *held by another user'
 lockctl show t/k | grep 'nobody holds a separate lock of this name'
-lockctl show t/k --json | grep '"other_users":.{"key":"t/k".*"uid":65534'
+lockctl show t/k --json | grep '"other_users":.{[^}]*"key":"t/k".*"uid":65534'
 lockctl history --failed | grep ' exit 1 .* 4242 '
 [ "$(lockctl jobs | grep -c '^t/k ')" = 2 ]
 [ -z "$(lockctl ls --store /var/lib/holdfast/lock.db)" ]

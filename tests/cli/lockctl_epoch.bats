@@ -15,7 +15,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     [ "${lines[0]}" = "lockctl: no store at $D/store/db: nothing has been locked there" ]
     [ "${lines[2]}" = 'epoch     none: nothing has been locked here' ]
     run lockctl epoch show --json
-    [[ $output == *'"exists":false,"sealed":false,"store_revision":"'* ]]
+    [[ $output == *'"exists":false,"epoch":0'* ]]
     run lockctl epoch advance --reason test --yes
     [ "$status" = 1 ]
     [ -z "$(ls -A "$D/store")" ]
@@ -87,7 +87,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     [[ $output == *"  t/n/k, $(hostname), pid "*', live, for '* ]]
     [[ $output =~ It\ waits\ [0-9ms]+,\ until\ the\ last\ lease ]]
     run lockctl epoch advance --dry-run --json
-    [[ $output == *'"outcome":"would-advance"'*'"ends":[{"key":"t/n/k",'*'"ends_waiters":1,"more":false}' ]]
+    [[ $output == *'"outcome":"would-advance"'*'"ends":[{"state":"live","kind":"hold","key":"t/n/k",'*'"ends_waiters":1,"more":false}' ]]
     [ "$(epoch)" = "$EPOCH" ]
 }
 

@@ -7,20 +7,22 @@ setup() { lockctl_setup; }
 teardown() { lockctl_teardown; }
 
 time='20[0-9-]+T[0-9:]+Z'
-now() { date -u +%FT%TZ; }
+now() { date +%s; }
 
 # ended_between FROM TO: succeed if the oldest hold or wait of t/n/k ended between these
 # times.
 ended_between() {
     local ended
-    ended=$(lockctl history t/n/k --json | grep -o '"ended":"[^"]*"' | head -n 1 | cut -d '"' -f 4)
-    [[ -n $ended && ! $ended < $1 && ! $ended > $2 ]]
+    ended=$(lockctl history t/n/k --json | grep -oP '"until_ms":\K\d+' | head -n 1)
+    ((ended / 1000 >= $1 && ended / 1000 <= $2))
 }
 
-# Prints the states of a key's holds and waits, oldest first, as in "released live ".
+# Prints how a key's holds and waits have ended or how they are doing, oldest first, as in
+# "released live ". A run that has only waited has its state in front, as in "waiting:live".
 states() {
     lockctl history "$@" --json |
-        grep -o '"state":"[^"]*"' | cut -d '"' -f 4 | tr '\n' ' '
+        grep -oE '"state":"(waiting|gave-up)"|"(ended_by|record_state)":"[^"]*"' |
+        sed -E 's/^"state":"(.*)"/\1:/; s/.*:"(.*)"/\1 /' | tr -d '\n'
 }
 states_are() { [ "$(states t/n/k)" = "$* " ]; }
 
@@ -37,7 +39,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     holds a t/n/k
     first=$started
     run lockctl history t/n/k --json
-    [[ $output == *'"key":"t/n/k","state":"live","ended":null,'* ]]
+    [[ $output == *'"key":"t/n/k","state":"running",'*'"record_state":"live"}'* ]]
     sleep 1.1
     from=$(now)
     lockrun --key t/n/x -- true
@@ -49,7 +51,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockctl history --json
     # Three runs: t/n/k, then t/n/x twice, the oldest first.
     [ "$(grep -o '"key":"[^"]*"' <<<"$output" | tr '\n' ' ')" = '"key":"t/n/k" "key":"t/n/x" "key":"t/n/x" ' ]
-    mapfile -t since < <(grep -o '"since":"[^"]*"' <<<"$output" | cut -d '"' -f 4)
+    mapfile -t since < <(grep -oP '"since_ms":\K\d+' <<<"$output")
     [[ ${since[0]} < ${since[1]} && ${since[1]} < ${since[2]} ]]
 }
 
@@ -62,7 +64,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     from=$(now)
     ends a "$first"
     within 10 gone "$second"
-    within 10 states_are released released
+    within 10 states_are handed-on released
     ended_between "$from" "$(now)"
 }
 
@@ -72,11 +74,11 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     [ "$status" = 75 ]
     run lockrun -n --key t/n/k -- true
     [ "$status" = 75 ]
-    states_are live left
+    states_are live gave-up:released
     run lockctl history t/n/k
     [[ ${lines[2]} == *'  gave up waiting  '* ]]
     waits b t/n/k
-    states_are live left waiting
+    states_are live gave-up:released waiting:live
 }
 
 # bats test_tags=embedded:proof
@@ -88,7 +90,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     sleep 1.1
     from=$(now)
     lockrun --key t/n/k -- true
-    states_are ended released
+    states_are expired released
     ended_between "$from" "$(now)"
     run lockctl history t/n/k
     [[ ${lines[1]} == *'  died or lost its lease  '* ]]
@@ -97,7 +99,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
 @test "an advance of the epoch ends a hold" {
     holds a t/n/k
     lockctl epoch advance --yes --now --reason test
-    states_are outdated
+    states_are epoch
 }
 
 @test "shared holds are listed one by one" {
@@ -150,9 +152,9 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     [ "$status" = 0 ]
     [[ $output =~ ^lockctl:\ nothing\ found\ since\ $time,\ when\ the\ history\ of\ $PLACE\ starts$ ]]
     run lockctl history t/n/other --json
-    [[ ${lines[-1]} == "{\"store\":\"$PLACE\",\"from\":\"20"*'","runs":[]}' ]]
+    [[ ${lines[-1]} == "{\"store\":\"$PLACE\",\"began_ms\":1"*',"runs":[]}' ]]
     run lockctl history --store "$D/none" --json
-    [[ ${lines[-1]} == "{\"store\":\"$D/none\",\"from\":null,\"runs\":[]}" ]]
+    [[ ${lines[-1]} == "{\"store\":\"$D/none\",\"runs\":[]}" ]]
     [ "${#lines[@]}" = 2 ]
 }
 
@@ -168,7 +170,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockctl show t/n/k
     [[ ${lines[2]} == 'last held '*', started by '* ]]
     run lockctl show t/n/k --json
-    [[ $output == *',"last":{"key":"t/n/k","state":"released",'*'},"see_also":[]}' ]]
+    [[ $output == *',"last":{"key":"t/n/k","state":"succeeded",'*'},"see_also":[]}' ]]
     run lockctl show t/n/nobody --json
     [[ $output == *',"last":null,'* ]]
 }
@@ -192,6 +194,6 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockrun --key t/n/busy -- true
     run lockctl history t/n/busy
     [[ ${lines[-1]} == 't/n/busy: 1 skipped or refused, the last at 20'* ]]
-    [[ $(lockctl history t/n/busy --json) == *'"refusals":[{"key":"t/n/busy","refused":1,'* ]]
+    [[ $(lockctl history t/n/busy --json) == *'"refusals":[{'*'"key":"t/n/busy",'*'"refused":1}'* ]]
     [[ $(lockctl history t/n/bus 2>&1) != *refused* ]]
 }

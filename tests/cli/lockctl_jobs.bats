@@ -32,7 +32,8 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     sleep 0.3
     kill "$first"
     within 30 gone "$started"
-    [ "$(lockctl history --json | values status)" = '143 0' ]
+    [ "$(lockctl history --json | values status)" = 143 ]
+    [ "$(lockctl history --json | values state)" = 'failed succeeded' ]
     [ "$(lockctl history -n 1 --json | values waited_ms)" -ge 300 ]
 }
 
@@ -159,7 +160,7 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     [ "$(lockctl jobs --since 1ms --json | values refused)" = '0 0' ]
     says REFUSED lockctl jobs --since 1d
     says 'refused   4 in the past day' lockctl show t/k
-    [ "$(lockctl show t/free --json | values last_refused)" = null ]
+    [ "$(lockctl show t/free --json | values last_refused_ms)" = "" ]
 }
 
 # bats test_tags=embedded:files
@@ -189,10 +190,9 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
         # The sentence about a problem is one line, for grep.
         [ "$(grep -v "^$key: " "$D/out" | wc -L)" -le 80 ]
     done
-    since=$(lockctl ls --json | values since)
-    [[ $since == *Z ]]
+    since=$(lockctl ls --json | values since_ms)
     for command in ls show history; do
-        says "$(date -d "$since" +%FT%T)-03:30" lockctl $command $key
+        says "$(date -d "@${since%???}" +%FT%T)-03:30" lockctl $command $key
     done
     says 'free: ' lockctl show jobs/fetch-mail
 }

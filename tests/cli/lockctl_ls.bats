@@ -80,7 +80,7 @@ teardown() { lockctl_teardown; }
     waits b t/n/k
     waits c t/n/k
     run lockctl ls --json
-    [[ $output == *'"key":"t/n/k","state":"live",'*'"waiting":2}],"more":false}' ]]
+    [[ $output == *'"state":"live","kind":"hold","key":"t/n/k",'*'"waiting":2}],"more":false}' ]]
 }
 
 @test "each shared holder has a line" {

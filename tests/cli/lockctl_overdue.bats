@@ -28,7 +28,7 @@ is_silent() {
     says '"overdue":true' lockctl jobs --json
     lockrun --key t/a -- true
     # A run of the same key without --expect-every counts as a success too.
-    before=$(lockctl jobs --json t/z | grep -o '"last_success":[^,]*')
+    before=$(lockctl jobs --json t/z | grep -o '"ok_ms":[^,]*')
     lockrun --key t/z -- true
     [[ $(lockctl jobs --json t/z) != *"$before"* ]]
     within 30 reports 't/z: overdue'
@@ -63,7 +63,7 @@ is_silent() {
     within 30 reports 'u/gone: overdue*failed (not started)'
     [[ $output != *t/cold* ]]
     says '"state":"paused"' lockctl jobs --json t/
-    says '"last":null' lockctl jobs --json t/
+    [[ $(lockctl jobs --json t/) != *'"since_ms"'* ]]
 }
 
 @test "a job that was refused its lock is not said to have never started" {
@@ -99,7 +99,7 @@ is_silent() {
 @test "any slot's success counts" {
     holds a k --slots 2
     lockrun --key k --slots 2 --expect-every 1h -- true
-    says '"last_success":"' lockctl jobs --json
+    says '"ok_ms":' lockctl jobs --json
 }
 
 @test "a check under lockrun does not report its own last failure" {
@@ -154,7 +154,7 @@ is_silent() {
     [[ $status == 0 && $output == 'forgot '* ]]
     [[ $(lockctl jobs) != *t/k* ]]
     lockrun --key t/k --expect-every 1h -- true
-    says '"last_success":"' lockctl jobs --json t/k
+    says '"ok_ms":' lockctl jobs --json t/k
 }
 
 @test "forget does not hide that a run crashes afterwards" {

@@ -64,8 +64,8 @@ teardown() { lockctl_teardown; }
     waits b t/n/k --note n
     run lockctl ls --waiting t/n/k --json
     [ "$status" = 0 ]
-    [[ $output == "{\"store\":\"$PLACE\",\"waiters\":[{\"key\":\"t/n/k\",\"state\":\"live\",\"mode\":\"exclusive\",\"place\":1,"* ]]
-    for field in host pid uid program since age_ms lease_remaining_ms note; do
+    [[ $output == "{\"store\":\"$PLACE\",\"waiters\":[{\"state\":\"live\",\"place\":1,\"kind\":\"waiter\",\"key\":\"t/n/k\",\"mode\":\"exclusive\","* ]]
+    for field in host pid program since_ms age_ms remaining_ms note; do
         [[ $output == *"\"$field\":"* ]]
     done
     [[ $output == *'}],"waiting":1,"more":false}' ]]

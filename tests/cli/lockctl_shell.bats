@@ -54,7 +54,7 @@ needs_editor() {
 @test "options of the shell apply to all its commands" {
     holds a t/n/k
     run env -u HOLDFAST_STORE lockctl shell --store "$PLACE" --json <<<ls
-    [[ $output == "{\"store\":\"$PLACE\",\"holds\":[{\"key\":\"t/n/k\""* ]]
+    [[ $output == "{\"store\":\"$PLACE\",\"holds\":[{"*'"key":"t/n/k"'* ]]
 }
 
 @test "help prints the help of a command" {

@@ -75,9 +75,10 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     [[ $output =~ token\ +[0-9]+\ \(epoch\ $EPOCH,\ revision\ [0-9]+\) ]]
     [[ $output =~ processes\ $started\ lockrun,.*\ $job\ sh ]]
     run lockctl show t/n/k --json
-    [[ $output == "{\"store\":\"$PLACE\",\"sealed\":false,\"key\":\"t/n/k\",\"why\":\"held by a live job for "*'"holders":[{"state":"live","mode":"exclusive","token":"'* ]]
-    [[ $output == *"\"host\":\"$(hostname)\",\"pid\":$started,\"uid\":$(id -u),\"program\":\"/"* ]]
-    [[ $output == *'"note":"nightly work","since":"20'* ]]
+    [[ $output == "{\"store\":\"$PLACE\",\"sealed\":false,\"key\":\"t/n/k\",\"why\":\"held by a live job for "*'"holders":[{"state":"live","kind":"hold","key":"t/n/k","token":"'* ]]
+    [[ $output == *"\"host\":\"$(hostname)\",\"pid\":$started,"*'"program":"/'* ]]
+    [[ $UID == 0 || $output == *"\"uid\":$UID,"* ]]
+    [[ $output == *'"note":"nightly work","since_ms":1'* ]]
     [[ $output == *'"waiters":[],"waiting":0,"more":false,"last":null,"see_also":[]}' ]]
 }
 
@@ -128,7 +129,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     [[ ${lines[-2]} =~ ^\ +1\ +live\ +exclusive\ .*first$ ]]
     [[ ${lines[-1]} =~ ^\ +2\ +live\ +exclusive\ .*second$ ]]
     run lockctl show t/n/k --json
-    [[ $output == *'"waiters":[{"state":"live","mode":"exclusive","place":1,'*'"note":"first"'*'"place":2,'*'"note":"second"'* ]]
+    [[ $output == *'"waiters":[{"state":"live","place":1,'*'"note":"first"'*'"place":2,'*'"note":"second"'* ]]
 }
 
 # bats test_tags=embedded:proof

@@ -15,14 +15,14 @@ watches() {
     watcher=$!
     pids+=("$watcher")
     if [[ " $* " == *' --json '* ]]; then
-        within 10 says '"change":"watching"' cat "$D/seen"
+        within 10 says '"event":"watching"' cat "$D/seen"
     else
         within 10 says 'press ^C to stop' cat "$D/watch.err"
     fi
 }
 
 # Prints the events in the output of --json, in order, as in "granted released ".
-changes() { sed -n 's/.*"change":"\([^"]*\)".*/\1/p' "$D/seen" | tr '\n' ' '; }
+changes() { sed -n 's/.*"event":"\([^"]*\)".*/\1/p' "$D/seen" | tr '\n' ' '; }
 changes_are() { [ "$(changes)" = "watching $* " ]; }
 
 @test "grant and release are lines with time, event, key and user" {
@@ -93,7 +93,7 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
     ends a "$first"
     run lockrun --key t/n/k -w 10 -- true
     [ "$status" = 0 ]
-    within 15 says '"change":"wait-ended"' cat "$D/seen"
+    within 15 says '"event":"wait-ended"' cat "$D/seen"
 }
 
 @test "an advance of the epoch is reported as the cause" {
@@ -141,7 +141,7 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
     watcher=$!
     pids+=("$watcher")
     within 10 gone "$watcher"
-    [[ $(cat "$D/seen") == *'"change":"watching"'* ]]
+    [[ $(cat "$D/seen") == *'"event":"watching"'* ]]
 }
 
 @test "watch waits for a store that does not exist yet, and does not create it" {
@@ -156,9 +156,9 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
     holds a t/n/k --note n
     within 15 changes_are granted
     run tail -n 1 "$D/seen"
-    [[ $output =~ ^\{\"time\":\"20[0-9-]+T[0-9:.]+Z\",\"change\":\"granted\",\"key\":\"t/n/k\",\"at_revision\":\"[0-9]+\" ]]
+    [[ $output =~ ^\{\"event\":\"granted\",\"revision\":[0-9]+,\"at_ms\":[0-9]{13},\"kind\":\"hold\",\"key\":\"t/n/k\" ]]
     [[ $output == *"\"token\":\"$(token_of t/n/k)\""* ]]
-    for field in mode class host pid uid program note since session grant; do
+    for field in mode class host pid program note since_ms session grant; do
         [[ $output == *"\"$field\":"* ]]
     done
 }

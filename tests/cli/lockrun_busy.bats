@@ -33,8 +33,8 @@ teardown() { lockrun_teardown; }
 
 @test "all messages about one holder give the same start time" {
     holds a t/n/k
-    since=$(lockctl show --json t/n/k | sed -n 's/.*"since":"\([^"]*\)".*/\1/p' | head -n 1)
-    [ -n "$since" ]
+    since=$(lockctl show --json t/n/k | grep -oP '"since_ms":\K\d+')
+    since=$(date -u -d "@${since%???}" +%FT%TZ)
     for i in {1..10}; do
         runs "${L[@]}" -n --on-busy 'echo $LOCK_HOLDER_SINCE "$LOCK_REASON" >told' -- true
         [[ $output == *" since $since ("* ]] || { echo "$since: $output"; false; }

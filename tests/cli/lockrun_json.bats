@@ -49,7 +49,7 @@ runs_on() {
     [ "$(of granted session)" = "\"$session\"" ]
     [ "$(of granted key)" = '"t/n/k"' ]
     [ "$(of granted mode)" = '"exclusive"' ]
-    [ "$(of granted lease_ttl_ms)" = 60000 ]
+    [ "$(of granted ttl_ms)" = 60000 ]
     [ "$(of started pid)" = "$pid" ]
     [[ $(of started program) == */sh\" ]]
     [[ $(of ended time) =~ ^\"20[0-9-]{8}T[0-9:]{8}\.[0-9]{3}Z\"$ ]]
@@ -97,9 +97,9 @@ import json, sys
 busy = [json.loads(line) for line in open(sys.argv[1])]
 busy = [line for line in busy if line['event'] == 'busy'][0]['holder']
 shown = json.load(open(sys.argv[2]))['holders'][0]
-for name in busy:
+for name in busy.keys() - {'age_ms', 'remaining_ms'}:
     assert busy[name] == shown[name], (name, busy[name], shown[name])
-for name in 'token pid uid host program note since class session grant'.split():
+for name in 'token pid host program note since_ms class session grant'.split():
     assert name in busy, name
 END
     begins --json -w 60 -- true

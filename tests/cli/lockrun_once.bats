@@ -20,7 +20,7 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
     is_skipped "${L[@]}" --once-per=day -- ./job
     is_skipped "${L[@]}" --once-per=day -w 1h -- ./job
     exits 0 '' "${L[@]}" --once-per=day --skip -- ./job
-    exits 75 '"duplicate_of":{' "${L[@]}" --once-per=day --json -- ./job
+    exits 75 '"duplicate":true,"earlier_started_ms":' "${L[@]}" --once-per=day --json -- ./job
     exits 75 'has had its run (once per day)' env script -qec "${L[*]} --once-per=day -- ./job" /dev/null
     have_run job
 }

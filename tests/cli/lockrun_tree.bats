@@ -134,7 +134,7 @@ waits_for_leftovers() {
     [[ $output =~ its\ command\ ended\ at\ [-0-9T:]+Z\ with\ status\ 3,\ but\ processes\ that\ it\ started\ are\ still\ running\;\ held\ for\  ]]
     [[ $output == *$'\nprocesses '*' sh'* ]]
     runs ${AS-} lockctl show t/n/k --json
-    [[ $output =~ \"command_ended\":\"[-0-9T:]+Z\",\"command_status\":3 ]]
+    [[ $output =~ \"command_ended_ms\":[0-9]{13},\"command_status\":3 ]]
     runs ${AS-} lockctl ls
     [[ ${lines[1]} =~ ^t/n/k\ +leftovers\  ]]
     touch stop

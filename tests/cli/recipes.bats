@@ -331,7 +331,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     recipe lockctl.1 'grep -E' | in_cron >release 3>&- &
     has_ended() { lockrun --key=backup true && gone $!; }
     within 20 has_ended
-    grep '"change":"released"' release
+    grep '"event":"released"' release
 }
 
 @test "lockctl(1): a key is freed by its owner" {

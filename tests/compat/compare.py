@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the JSON of a release with that of the current code, which may have more members."""
+import time
 
 # Programs branch on the values of these members. So their values are compared even when
 # only the shape (the names and types of members) is checked otherwise.
@@ -42,12 +43,15 @@ def changed_values(old, new, ignored, path=""):
         for name in sorted(old.keys() - ignored):
             if name in new:
                 yield from changed_values(old[name], new[name], ignored, f"{path}.{name}")
-            else:
+            elif old[name]:  # A record leaves out what is zero or empty.
                 yield f"{path}.{name} has vanished"
     elif isinstance(old, list) and isinstance(new, list):
         if len(old) != len(new):
             yield f"{path} had {len(old)} items, and has {len(new)}"
         for index, pair in enumerate(zip(old, new)):
             yield from changed_values(*pair, ignored, f"{path}[{index}]")
+    elif path.endswith("_ms") and isinstance(old, str):  # 0.10.0 printed times as text.
+        if old != time.strftime("%FT%TZ", time.gmtime(new // 1000)):
+            yield f"{path} was {old!r}, and is {new!r}"
     elif type(old) is not type(new) or old != new:
         yield f"{path} was {old!r}, and is {new!r}"

@@ -255,7 +255,7 @@ restore_and_wake() {
     restore
     exits 0 ' lease lost (forced) ' lockctl history $key
     [[ $output == *'alice and bob: hangs on NFS'* ]]
-    exits 0 '"state":"forced"' lockctl history $key --json
+    exits 0 '"ended_by":"forced"' lockctl history $key --json
 }
 
 @test "a snapshot removes old ones, and notices wrong members and a replaced cluster" {
@@ -362,7 +362,7 @@ restore_and_wake() {
             echo '{"epoch":1003}' >"$D/backup/main/epochs/4"
             echo 1002
         )
-    exits 0 '"sealed":false,"epoch":1002' lockctl epoch show --check --json
+    exits 0 '"epoch":1002,"store_id"' lockctl epoch show --check --json
     exits 0 'epoch 1004:' advance
 }
 

@@ -41,8 +41,7 @@ static enum hf_err add_row(struct hf_spans *spans, const char *line,
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct fuzz_input input = {data, size};
-    struct hf_spans spans = {.window = {1, INT64_C(4000000000000)},
-                             .wants_not_started = true};
+    struct hf_spans spans = {.window = {1, INT64_C(4000000000000)}};
     struct hf_audit_check check = {0};
     enum hf_err err = HF_ERR_OK;
     struct hf_error error;

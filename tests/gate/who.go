@@ -76,8 +76,8 @@ type question struct {
 	at, askedAt int64
 	Answer      string
 	Holds       []struct {
-		Token       int64     `json:",string"`
-		SurelyUntil time.Time `json:"surely_until"`
+		Token         int64 `json:",string"`
+		SurelyUntilMs int64 `json:"surely_until_ms"`
 	}
 	Gaps []object
 }
@@ -98,7 +98,7 @@ func (c *cluster) mistake(q *question, all []*tenure, offset, slack int64) strin
 	named := map[int64]bool{}
 	for _, h := range q.Holds {
 		named[h.Token] = true
-		isSure := h.SurelyUntil.IsZero() || h.SurelyUntil.UnixMicro()-offset >= q.at+slack
+		isSure := h.SurelyUntilMs == math.MaxInt64 || h.SurelyUntilMs*1000-offset >= q.at+slack
 		if q.Answer == "held" && isSure && !slices.ContainsFunc(all, func(t *tenure) bool {
 			return t.Key == q.key && t.Token == h.Token && t.asked <= q.at+slack && t.ended >= q.at-slack
 		}) {

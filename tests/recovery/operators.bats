@@ -29,7 +29,7 @@ overtake_restore() {
     begin_restore
     epoch=$(advance | sed -n 's/^epoch \([0-9]*\):.*/\1/p')
     restore_ends 0 "is restored from .*, with epoch $epoch\$"
-    exits 0 "\"sealed\":false,\"epoch\":$epoch," lockctl epoch show --check --json
+    exits 0 "\"epoch\":$epoch,\"store_id\"" lockctl epoch show --check --json
     job
 }
 

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "api/fields.h"
 #include "cli/table.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/lockctl.h"
@@ -16,29 +17,18 @@ static const struct table_column columns[] = {
     {.title = "KIND"},   {.title = "NAME"},  {.title = "FIELD"},
     {.title = "BEFORE"}, {.title = "AFTER"}, {.title = NULL}};
 
-static void print_json(struct lockctl *ctl, const struct hf_policy_out *out)
+static void print_json(struct lockctl *ctl, const struct hf_request *request)
 {
     struct hf_json json;
     const char *outcome = "applied";
 
-    if (!out->count)
+    if (!request->out.policy.count)
         outcome = "unchanged";
     else if (ctl->options.is_dry_run)
         outcome = "would-apply";
     lockctl_begin_json(ctl, &json);
     hf_json_text(&json, "outcome", outcome);
-    hf_json_u64(&json, "version", out->version);
-    hf_json_array(&json, "changes");
-    for (size_t i = 0; i < out->count; i++) {
-        hf_json_object(&json, NULL);
-        hf_json_text(&json, "kind", out->items[i].kind);
-        hf_json_text(&json, "name", out->items[i].name);
-        hf_json_text(&json, "field", out->items[i].field);
-        hf_json_text(&json, "before", out->items[i].before);
-        hf_json_text(&json, "after", out->items[i].after);
-        hf_json_object_end(&json);
-    }
-    hf_json_array_end(&json);
+    hf_json_answer(&json, request);
     hf_json_end_line(&json);
 }
 
@@ -105,7 +95,7 @@ int lockctl_policy_apply(struct lockctl *ctl)
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
-        print_json(ctl, &request->out.policy);
+        print_json(ctl, request);
     else
         print_text(ctl, &request->out.policy);
     warn_of_new_keys(&request->out.policy);

@@ -17,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api/fields.h"
 #include "cli/phrase.h"
 #include "client/call.h"
 #include "cmd/lockctl/cluster/epoch_show.h"
@@ -132,13 +133,13 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 }
 
 static void print_json(const struct advancing *advancing, const char *outcome,
-                       const struct hf_epoch_info *info)
+                       const struct hf_request *request)
 {
     struct hf_json json;
 
     lockctl_begin_json(advancing->ctl, &json);
     hf_json_text(&json, "outcome", outcome);
-    epoch_json(&json, info);
+    hf_json_answer(&json, request);
     witnesses_json(&advancing->witnesses, &json);
     hf_json_i64(&json, "waits_ms",
                 advancing->ctl->options.is_now
@@ -151,7 +152,6 @@ static void print_json(const struct advancing *advancing, const char *outcome,
         if (!hf_is_hold(hold))
             continue;
         hf_json_object(&json, NULL);
-        hf_json_text(&json, "key", hold->key);
         hold_json(&json, hold, 0);
         hf_json_object_end(&json);
     }
@@ -503,7 +503,7 @@ static int check_and_advance(struct advancing *advancing)
         return lockctl_fail(&error);
     if (is_initialized(advancing)) {
         if (ctl->options.is_json)
-            print_json(advancing, "unchanged", &advancing->show.out.epoch);
+            print_json(advancing, "unchanged", &advancing->show);
         else
             (void)hf_buf_printf(
                 &ctl->out,
@@ -516,7 +516,7 @@ static int check_and_advance(struct advancing *advancing)
             print_json(advancing,
                        is_last_epoch_unknown(advancing) ? "needs-witness"
                                                         : "would-advance",
-                       &advancing->show.out.epoch);
+                       &advancing->show);
         else
             print_plan(advancing, &ctl->out);
         return 0;
@@ -528,7 +528,7 @@ static int check_and_advance(struct advancing *advancing)
     if (confirm(advancing, &error) || advance(advancing, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
-        print_json(advancing, "advanced", &advancing->advance.out.epoch);
+        print_json(advancing, "advanced", &advancing->advance);
     else if (advancing->name)
         (void)hf_buf_printf(
             &ctl->out, "cluster %s is ready, with epoch %" PRIu32 "\n",

@@ -7,39 +7,13 @@
 
 #include <inttypes.h>
 
+#include "api/fields.h"
 #include "base/json.h"
 #include "base/utc.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/lockctl.h"
 #include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/print/hold.h"
-
-void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
-{
-    hf_json_bool(json, "exists", info->exists);
-    hf_json_bool(json, "sealed", info->sealed);
-    if (info->exists) {
-        hf_json_u64(json, "epoch", info->epoch);
-        if (info->name[0])
-            hf_json_text(json, "name", info->name);
-        hf_json_text(json, "store_id", info->store_id);
-        hf_json_text(json, "by", info->by);
-        hf_json_text(json, "why", info->why);
-        hf_json_text(json, "at", hf_utc_print_ms(info->at_wall_ms, 0).text);
-        hf_json_decimal(json, "record_revision", info->revision);
-    }
-    hf_json_decimal(json, "store_revision", info->store_revision);
-    hf_json_i64(json, "longest_lease_ms", info->longest_lease_ms);
-    if (!info->checks.members)
-        return;
-    hf_json_text(json, "failed_check", info->checks.failed);
-    hf_json_u64(json, "members", info->checks.members);
-    hf_json_u64(json, "members_agree", info->checks.members_agree);
-    hf_json_u64(json, "last_seen_here", info->checks.last_seen_here);
-    hf_json_u64(json, "last_seen_sealer", info->checks.last_seen_sealer);
-    hf_json_bool(json, "has_state_file", info->checks.has_state_file);
-    hf_json_u64(json, "next_epoch", info->next);
-}
 
 static void add_last_seen(struct hf_buf *to, const char *who, uint32_t epoch)
 {
@@ -112,7 +86,7 @@ int lockctl_epoch_show(struct lockctl *ctl)
         return lockctl_fail(&error);
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
-        epoch_json(&json, &show->out.epoch);
+        hf_json_answer(&json, show);
         hf_json_end_line(&json);
     } else {
         epoch_text(&ctl->out, ctl->transport->name, &show->out.epoch);

@@ -6,12 +6,8 @@
 #define LOCKCTL_CLUSTER_EPOCH_SHOW_H
 
 #include "api/request.h"
-#include "base/json.h"
 
-/* Adds the members that describe the epoch to the open JSON object. */
-void epoch_json(struct hf_json *json, const struct hf_epoch_info *info);
-
-/* Appends the same description as lines of text. */
+/* Appends a description of the epoch as lines of text. */
 void epoch_text(struct hf_buf *to, const char *store_name,
                 const struct hf_epoch_info *info);
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/fields.h"
 #include "base/utc.h"
 #include "base/words.h"
 #include "cli/table.h"
@@ -18,6 +19,15 @@
 
 #define TTL_DEFAULT_MS INT64_C(86400000)
 
+static void print_answer(struct lockctl *ctl)
+{
+    struct hf_json json;
+
+    lockctl_begin_json(ctl, &json);
+    hf_json_answer(&json, &ctl->request);
+    hf_json_end_line(&json);
+}
+
 int lockctl_join_token_create(struct lockctl *ctl)
 {
     struct hf_request *request =
@@ -25,7 +35,6 @@ int lockctl_join_token_create(struct lockctl *ctl)
     struct hf_enrollment_in *in = &request->in.enrollment;
     const struct lockctl_options *options = &ctl->options;
     struct hf_error error;
-    struct hf_json json;
 
     snprintf(in->token.names, sizeof(in->token.names), "%s",
              options->name ? options->name : "*");
@@ -37,13 +46,10 @@ int lockctl_join_token_create(struct lockctl *ctl)
                      : TTL_DEFAULT_MS;
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);
-    if (!options->is_json) {
+    if (options->is_json)
+        print_answer(ctl);
+    else
         (void)hf_buf_printf(&ctl->out, "%s\n", request->out.enrollment.line);
-        return 0;
-    }
-    lockctl_begin_json(ctl, &json);
-    hf_json_text(&json, "join_token", request->out.enrollment.line);
-    hf_json_end_line(&json);
     return 0;
 }
 
@@ -95,31 +101,8 @@ static enum hf_err read_all_pages(struct lockctl *ctl,
                      out->host_count ? out->hosts[out->host_count - 1].name
                                      : out->tokens[out->token_count - 1].id);
     }
+    all->out.enrollment.more = false;
     return err;
-}
-
-static void print_tokens_json(struct lockctl *ctl,
-                              const struct hf_enrollment_out *out)
-{
-    struct hf_json json;
-
-    lockctl_begin_json(ctl, &json);
-    hf_json_array(&json, "tokens");
-    for (size_t i = 0; i < out->token_count; i++) {
-        const struct hf_join_token *token = &out->tokens[i];
-
-        hf_json_object(&json, NULL);
-        hf_json_text(&json, "id", token->id);
-        hf_json_text(&json, "state", hf_enrollment_state_names[token->state]);
-        hf_json_text(&json, "names", token->names);
-        hf_json_bool(&json, "replaces", token->replaces);
-        hf_json_u64(&json, "used", token->used);
-        hf_json_u64(&json, "uses", token->uses);
-        hf_json_i64(&json, "expires_ms", token->expires_ms);
-        hf_json_object_end(&json);
-    }
-    hf_json_array_end(&json);
-    hf_json_end_line(&json);
 }
 
 int lockctl_join_token_ls(struct lockctl *ctl)
@@ -136,7 +119,7 @@ int lockctl_join_token_ls(struct lockctl *ctl)
     if (read_all_pages(ctl, HF_REQUEST_JOIN_TOKEN_LIST, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json) {
-        print_tokens_json(ctl, out);
+        print_answer(ctl);
         return 0;
     }
     table_init(&table, columns);
@@ -197,13 +180,9 @@ static void print_hosts_json(struct lockctl *ctl,
         const struct hf_cron_host *sync = find_sync(synced, host);
 
         hf_json_object(&json, NULL);
-        hf_json_text(&json, "name", host->name);
-        hf_json_text(&json, "state", hf_enrollment_state_names[host->state]);
-        hf_json_i64(&json, "issued_ms", host->issued_ms);
-        hf_json_i64(&json, "expires_ms", host->expires_ms);
-        hf_json_text(&json, "join_token", host->token);
+        hf_json_fields(&json, hf_host_fields, host);
         if (sync) {
-            hf_json_i64(&json, "seen_ms", sync->seen_ms);
+            hf_json_i64(&json, "synced_ms", sync->seen_ms);
             hf_json_bool(&json, "silent", sync->is_silent);
         }
         hf_json_object_end(&json);

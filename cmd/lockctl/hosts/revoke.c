@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "api/fields.h"
 #include "base/escape.h"
 #include "base/spelling.h"
 #include "base/utc.h"
@@ -75,8 +76,7 @@ static void print_result(struct lockctl *ctl, const struct hf_revocation *done)
         lockctl_note("%s", error.text);
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
-        hf_json_text(&json, "identity", done->identity);
-        hf_json_i64(&json, "at_ms", done->at_ms);
+        hf_json_answer(&json, &ctl->request);
         hf_json_bool(&json, "dry_run", ctl->options.is_dry_run);
         if (is_counted)
             hf_json_u64(&json, "holds_and_waits", count);

@@ -33,7 +33,7 @@ static void add_lines(struct hf_buf *to)
 
 /* A key stays with its host if it was derived from the command line, in a class
  * other than batch. Such a key has several segments after the class. */
-static bool is_shared(const struct hf_hold_info *run)
+static bool is_shared(const struct hf_run *run)
 {
     char prefix[HF_KEY_SIZE];
 
@@ -63,7 +63,7 @@ void shared_jobs_find(struct lockctl *ctl, struct hf_buf *to)
     (void)history_read_all(ctl, &history, &ignored);
     history_sort_by_job(&history.runs);
     for (size_t i = 0; i < history.runs.count; i++) {
-        const struct hf_hold_info *run = &history.runs.list[i].info;
+        const struct hf_run *run = &history.runs.list[i].run;
 
         if (is_shared(run) && strcmp(run->key, last_key) != 0)
             hf_escape_line(to, "the key %s (%s)", run->key, run->who.program);

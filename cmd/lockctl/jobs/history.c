@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "api/fields.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cli/user.h"
@@ -40,23 +41,24 @@ static void print_text(struct lockctl *ctl, const struct history *history)
 
     table_init(&table, columns);
     for (size_t i = 0; i < history->runs.count; i++) {
-        const struct history_run *run = &history->runs.list[i];
-        const struct hf_holder *who = &run->info.who;
+        const struct history_run *entry = &history->runs.list[i];
+        const struct hf_run *run = &entry->run;
+        const struct hf_holder *who = &run->who;
 
-        table_add(&table, history->is_exact_key && !hf_key_slot(run->info.key)
+        table_add(&table, history->is_exact_key && !hf_key_slot(run->key)
                               ? ""
-                              : run->info.key);
+                              : run->key);
         table_add(&table, time_print(who->since_wall_ms).text);
-        table_add(&table, history_run_time(run).text);
-        table_add(&table, history_waited(run).text);
-        table_add(&table, history_outcome(run).text);
+        table_add(&table, history_run_time(entry).text);
+        table_add(&table, history_waited(entry).text);
+        table_add(&table, history_outcome(entry).text);
         table_add(&table,
                   who->mode == HF_SHARED ? hf_mode_names[who->mode] : "");
         table_add(&table, hf_holder_where(who));
         /* Look up the user's name only when the uid or the host changes,
          * because each lookup may ask a directory service. */
-        if (i == 0 || who->uid != run[-1].info.who.uid ||
-            strcmp(who->host, run[-1].info.who.host) != 0)
+        if (i == 0 || who->uid != entry[-1].run.who.uid ||
+            strcmp(who->host, entry[-1].run.who.host) != 0)
             user = hf_user_name_on(who->uid, who->host);
         table_add(&table, user.text);
         table_add(&table, who->program);
@@ -72,8 +74,8 @@ static void print_text(struct lockctl *ctl, const struct history *history)
  */
 static void print_refused(struct lockctl *ctl, const struct history *refused)
 {
-    for (size_t i = 0; i < refused->runs.count; i++) {
-        const struct hf_hold_info *info = &refused->runs.list[i].info;
+    for (size_t i = 0; i < refused->records.count; i++) {
+        const struct hf_hold_info *info = &refused->records.list[i].info;
 
         (void)hf_buf_printf(
             &ctl->out, "%s: %" PRIu32 " skipped or refused, the last at %s\n",
@@ -87,21 +89,19 @@ static void print_json(struct lockctl *ctl, const struct history *history,
     struct hf_json json;
 
     lockctl_begin_json(ctl, &json);
-    history_time_json(&json, "from", history->first_ms);
+    if (history->first_ms)
+        hf_json_i64(&json, "began_ms", history->first_ms);
     if (history->has_gaps)
         hf_json_bool(&json, "gaps", true);
     hf_json_array(&json, "runs");
     for (size_t i = 0; i < history->runs.count; i++)
         history_json(&json, NULL, &history->runs.list[i]);
     hf_json_array_end(&json);
-    if (refused->runs.count) {
+    if (refused->records.count) {
         hf_json_array(&json, "refusals");
-        for (size_t i = 0; i < refused->runs.count; i++) {
-            hf_json_object(&json, NULL);
-            hf_json_text(&json, "key", refused->runs.list[i].info.key);
-            refused_json(&json, &refused->runs.list[i].info);
-            hf_json_object_end(&json);
-        }
+        for (size_t i = 0; i < refused->records.count; i++)
+            hf_json_record(&json, NULL, hf_hold_fields,
+                           &refused->records.list[i].info);
         hf_json_array_end(&json);
     }
     hf_json_end_line(&json);
@@ -115,15 +115,15 @@ static void print_json(struct lockctl *ctl, const struct history *history,
 static void read_refused(struct lockctl *ctl, bool is_exact_key,
                          struct history *refused)
 {
-    struct history_runs *runs = &refused->runs;
+    struct history_records *all = &refused->records;
     size_t kept = 0;
 
     refused_read_all(ctl, refused);
-    for (size_t i = 0; i < runs->count; i++) {
-        if (hf_key_matches(runs->list[i].info.key, refused->key, is_exact_key))
-            runs->list[kept++] = runs->list[i];
+    for (size_t i = 0; i < all->count; i++) {
+        if (hf_key_matches(all->list[i].info.key, refused->key, is_exact_key))
+            all->list[kept++] = all->list[i];
     }
-    runs->count = kept;
+    all->count = kept;
 }
 
 /* Keeps only the runs that --failed, --since and --count ask for. */
@@ -133,12 +133,13 @@ static void filter_runs(const struct lockctl_options *options, int64_t from_ms,
     size_t kept = 0;
 
     for (size_t i = 0; i < runs->count; i++) {
-        const struct history_run *run = &runs->list[i];
+        const struct history_run *entry = &runs->list[i];
 
-        if (options->is_failed && !history_has_failed(run))
+        if (options->is_failed && !history_has_failed(entry))
             continue;
-        if (!run->ended_ms || history_may_have_ended_since(run, from_ms))
-            runs->list[kept++] = *run;
+        if (!history_ended_ms(&entry->run) ||
+            history_may_have_ended_since(&entry->run, from_ms))
+            runs->list[kept++] = *entry;
     }
     runs->count = kept;
     if (options->count.is_given && (uint64_t)options->count.number < kept) {
@@ -174,7 +175,7 @@ int lockctl_history(struct lockctl *ctl)
             print_text(ctl, &history);
         print_refused(ctl, &refused);
     }
-    if (history.runs.count == 0 && refused.runs.count == 0 &&
+    if (history.runs.count == 0 && refused.records.count == 0 &&
         history.first_ms && !ctl->options.is_failed)
         lockctl_note("nothing found since %s, when the history of %s starts",
                      time_print(history.first_ms).text, ctl->transport->name);

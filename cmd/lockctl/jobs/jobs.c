@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "api/fields.h"
 #include "base/escape.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
@@ -141,28 +142,6 @@ static struct phrase find_line(const struct listing *listing,
 
 /* ---- the runs of one job ------------------------------------------------- */
 
-static struct history_run last_run(const struct history_job *job)
-{
-    const struct hf_hold_info *last = &job->info.last;
-    struct history_run run = {.info = *last,
-                              .owner = job->owner,
-                              .has_ended = true,
-                              .end = HF_EVENT_ENDED};
-
-    if (last->result.ending) {
-        run.end = last->token ? HF_EVENT_RELEASED : HF_EVENT_NOT_STARTED;
-        run.ended_ms =
-            hf_add_saturated(last->who.since_wall_ms, last->result.ran_ms);
-    }
-    return run;
-}
-
-static struct history_run current_run(const struct history_job *job)
-{
-    return (struct history_run){.info.who =
-                                    hf_holder_of_start(&job->info.running)};
-}
-
 static int compare_with_sum(const void *key, const void *sum)
 {
     return strcmp(key, ((const struct hf_job_totals *)sum)->key);
@@ -173,15 +152,17 @@ static int compare_runs(const void *left, const void *right)
     return history_compare_jobs(left, right);
 }
 
-static void count_run(const struct history_run *run, int64_t from_ms,
+static void count_run(const struct history_run *entry, int64_t from_ms,
                       struct hf_job_totals *sum)
 {
-    if (run->has_ended && run->info.who.since_wall_ms < from_ms &&
+    const struct hf_run *run = &entry->run;
+
+    if (run->ended_by && run->who.since_wall_ms < from_ms &&
         !history_may_have_ended_since(run, from_ms))
         return;
-    sum->runs += hf_is_hold(&run->info);
-    sum->gave_up += !hf_is_hold(&run->info) && run->has_ended;
-    sum->failures += history_has_failed(run);
+    sum->runs += history_is_hold(run);
+    sum->gave_up += run->state == HF_RUN_GAVE_UP;
+    sum->failures += history_has_failed(entry);
 }
 
 /* An arbiter sends the counts, and a local store the runs themselves. */
@@ -189,13 +170,14 @@ static struct hf_job_totals count_runs(const struct history *history,
                                        const struct history_job *job)
 {
     const struct history_runs *runs = &history->runs;
-    const struct history_run wanted = last_run(job);
+    struct history_run wanted = {.owner = job->owner};
     const struct hf_job_totals *sent = NULL;
     const struct history_run *run = NULL;
     struct hf_job_totals sum = {.runs = 0};
 
+    memcpy(wanted.run.key, job->info.last.key, sizeof(wanted.run.key));
     if (history->sum_count)
-        sent = bsearch(wanted.info.key, history->sums, history->sum_count,
+        sent = bsearch(wanted.run.key, history->sums, history->sum_count,
                        sizeof(*sent), compare_with_sum);
     if (sent)
         return *sent;
@@ -242,8 +224,10 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
     const char *key = job->info.last.key;
     bool shows_current =
         job->info.running.run.started_ms && !job->info.failures;
-    struct history_run run = shows_current ? current_run(job) : last_run(job);
-    const struct hf_holder *who = &run.info.who;
+    const struct hf_holder current = hf_holder_of_start(&job->info.running);
+    const struct hf_holder *who =
+        shows_current ? &current : &job->info.last.who;
+    const struct hf_result *result = &job->info.last.result;
     struct hf_job_totals sum = count_runs(&listing->history, job);
 
     table_add(table, key);
@@ -253,7 +237,9 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
               who->since_wall_ms
                   ? age_print(MAX(now_ms(ctl) - who->since_wall_ms, 0)).text
                   : "");
-    table_add(table, run.info.result.ending ? history_run_time(&run).text : "");
+    table_add(table, !shows_current && result->ending
+                         ? history_duration(result->ran_ms).text
+                         : "");
     add_count(table, sum.runs);
     add_count(table, sum.failures);
     add_count(table, refused_find(&listing->refused, key, job->owner)->refused);
@@ -283,11 +269,11 @@ static void print_table(struct lockctl *ctl, const struct listing *listing)
     table_finish(&table, terminal_width(), &ctl->out);
 }
 
-static struct phrase describe_run(const char *label, struct history_run run)
+static struct phrase describe_run(const char *label, struct hf_holder who)
 {
-    if (!run.info.who.since_wall_ms)
+    if (!who.since_wall_ms)
         return (struct phrase){""};
-    return phrase_of("%s %s", label, history_describe(&run).text);
+    return phrase_of("%s %s", label, history_describe(&who).text);
 }
 
 static void print_problem(struct lockctl *ctl, const struct listing *listing,
@@ -302,9 +288,10 @@ static void print_problem(struct lockctl *ctl, const struct listing *listing,
                           hf_user_name(job->owner).text);
     hf_escape_line(
         &ctl->out, "%s: %s%s%s%s%s", job->info.last.key, job->info.why,
-        describe_run(job->info.failures ? ":" : "; last run:", last_run(job))
+        describe_run(job->info.failures ? ":" : "; last run:",
+                     job->info.last.who)
             .text,
-        describe_run("; running:", current_run(job)).text,
+        describe_run("; running:", hf_holder_of_start(&job->info.running)).text,
         line.text[0] ? phrase_of("; its line here is %s", line.text).text : "",
         owner.text);
     jobs_read_output(ctl, &job->info, output);
@@ -329,32 +316,14 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
 {
     const struct hf_job_info *info = &job->info;
     struct phrase line = find_line(listing, job);
-    struct history_run last = last_run(job);
     char output[HF_OUTPUT_SIZE];
 
     hf_json_object(json, NULL);
-    hf_json_text(json, "key", info->last.key);
-    hf_json_text(json, "state", hf_job_state_names[info->state]);
-    hf_json_bool(json, "running", info->running.run.started_ms != 0);
-    hf_json_bool(json, "overdue", info->due.is_overdue);
-    hf_json_text(json, "why", info->why);
-    hf_json_u64(json, "failures_in_a_row", info->failures);
+    hf_json_fields(json, hf_job_info_fields, info);
     if (line.text[0])
         hf_json_text(json, "crontab", line.text);
-    if (info->schedule[0]) {
-        hf_json_text(json, "schedule", info->schedule);
-        history_time_json(json, "next_run", info->next_ms);
-    }
-    if (info->due.every_ms) {
-        hf_json_i64(json, "expect_every_ms", info->due.every_ms);
-        history_time_json(json, "last_success", info->due.ok_ms);
-    }
     if (!ctl->options.is_check)
         add_counts_json(listing, job, json);
-    if (last.info.who.since_wall_ms)
-        history_json(json, "last", &last);
-    else
-        hf_json_null(json, "last");
     jobs_read_output(ctl, info, output);
     if (output[0])
         hf_json_text(json, "output", output);
@@ -364,17 +333,9 @@ static void add_job_json(struct lockctl *ctl, const struct listing *listing,
 static void add_hosts_json(const struct hf_cron_hosts_out *hosts,
                            struct hf_json *json)
 {
-    hf_json_array(json, "hosts");
-    for (size_t i = 0; i < hosts->count; i++) {
-        const struct hf_cron_host *host = &hosts->items[i];
-
-        hf_json_object(json, NULL);
-        hf_json_text(json, "host", jobs_host_name(host));
-        history_time_json(json, "last_seen", host->seen_ms);
-        hf_json_bool(json, "silent", host->is_silent);
-        hf_json_text(json, "problem", host->problem);
-        hf_json_object_end(json);
-    }
+    hf_json_array(json, "cron_hosts");
+    for (size_t i = 0; i < hosts->count; i++)
+        hf_json_record(json, NULL, hf_cron_host_fields, &hosts->items[i]);
     hf_json_array_end(json);
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api/fields.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cmd/lockctl/context/call.h"
@@ -17,27 +18,10 @@
 #include "cmd/lockctl/context/operand.h"
 #include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/print/hold.h"
-#include "cmd/lockctl/read/history.h"
 #include "cmd/lockctl/read/job_name.h"
 #include "cmd/lockctl/read/list.h"
 
 /* ---- output -------------------------------------------------------------- */
-
-static void add_json(struct hf_json *json, const char *name,
-                     const struct hf_force *force)
-{
-    hf_json_object(json, name);
-    hf_json_text(json, "key", force->hold.key);
-    hold_force_json(json, &force->approval);
-    hf_json_text(json, "enforcement", force->fenced ? "fenced" : "advisory");
-    hf_json_text(json, "asked_as", force->asked_as);
-    history_time_json(json, "asked", force->asked_wall_ms);
-    hf_json_text(json, "approved_as", force->approved_as);
-    history_time_json(json, "approved", force->approved_wall_ms);
-    hf_json_i64(json, "open_for_ms", force->remaining_ms);
-    hold_record_json(json, &force->hold);
-    hf_json_object_end(json);
-}
 
 static void print_json(struct lockctl *ctl, const char *outcome,
                        const struct hf_force *force)
@@ -46,7 +30,7 @@ static void print_json(struct lockctl *ctl, const char *outcome,
 
     lockctl_begin_json(ctl, &json);
     hf_json_text(&json, "outcome", outcome);
-    add_json(&json, "request", force);
+    hf_json_record(&json, "request", hf_force_fields, force);
     hf_json_end_line(&json);
 }
 
@@ -359,11 +343,7 @@ static void print_list(struct lockctl *ctl, const struct hf_request *list)
     struct hf_json json;
 
     lockctl_begin_json(ctl, &json);
-    hf_json_array(&json, "requests");
-    for (size_t i = 0; i < list->out.forces.count; i++)
-        add_json(&json, NULL, &list->out.forces.items[i]);
-    hf_json_array_end(&json);
-    hf_json_bool(&json, "more", list->out.forces.more);
+    hf_json_answer(&json, list);
     hf_json_end_line(&json);
 }
 

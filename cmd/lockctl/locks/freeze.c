@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api/fields.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cli/time_range.h"
@@ -17,7 +18,6 @@
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/print/hold.h"
-#include "cmd/lockctl/read/history.h"
 #include "cmd/lockctl/read/job_name.h"
 
 /* ---- input --------------------------------------------------------------- */
@@ -72,20 +72,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *request)
     lockctl_begin_json(ctl, &json);
     if (request->kind != HF_REQUEST_FREEZE_LIST)
         hf_json_bool(&json, "dry_run", ctl->options.is_dry_run);
-    hf_json_array(&json, "freezes");
-    for (size_t i = 0; i < request->out.freezes.count; i++) {
-        const struct hf_freeze *freeze = &request->out.freezes.items[i];
-
-        hf_json_object(&json, NULL);
-        hf_json_text(&json, "prefix", freeze->prefix);
-        history_time_json(&json, "since", freeze->since_wall_ms);
-        history_time_json(&json, "until", freeze->until_wall_ms);
-        hf_json_text(&json, "by", freeze->by);
-        hf_json_text(&json, "why", freeze->why);
-        hf_json_u64(&json, "clusters_without", freeze->clusters_without);
-        hf_json_object_end(&json);
-    }
-    hf_json_array_end(&json);
+    hf_json_answer(&json, request);
     hf_json_end_line(&json);
 }
 

@@ -89,7 +89,6 @@ static void print_json(struct lockctl *ctl, const struct hf_records *answer,
     for (size_t i = 0; i < count; i++) {
         position = position_of(answer, i, position);
         hf_json_object(&json, NULL);
-        hf_json_text(&json, "key", answer->infos[i].key);
         hold_json(&json, &answer->infos[i], position);
         hf_json_object_end(&json);
     }

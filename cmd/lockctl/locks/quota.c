@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/fields.h"
 #include "base/json.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
@@ -30,29 +31,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *list)
     struct hf_json json;
 
     lockctl_begin_json(ctl, &json);
-    hf_json_array(&json, "quotas");
-    for (size_t i = 0; i < list->out.quotas.count; i++) {
-        const struct hf_quota_info *row = &list->out.quotas.items[i];
-
-        hf_json_object(&json, NULL);
-        hf_json_text(&json, "namespace", row->name);
-        hf_json_text(&json, "class", row->class_name);
-        hf_json_text(&json, "cluster", row->cluster);
-        hf_json_u64(&json, "holds", row->used[HF_QUOTA_HOLDS]);
-        hf_json_u64(&json, "waiters", row->used[HF_QUOTA_WAITERS]);
-        hf_json_u64(&json, "refused", row->refused);
-        hf_json_object(&json, "quota");
-        for (int kind = 0; kind < HF_QUOTA_KINDS; kind++) {
-            if (row->limits[kind])
-                hf_json_i64(&json, hf_quota_names[kind], row->limits[kind]);
-            else
-                hf_json_null(&json, hf_quota_names[kind]);
-        }
-        hf_json_object_end(&json);
-        hf_json_object_end(&json);
-    }
-    hf_json_array_end(&json);
-    hf_json_bool(&json, "more", list->out.quotas.more);
+    hf_json_answer(&json, list);
     hf_json_end_line(&json);
 }
 

@@ -342,8 +342,8 @@ static const struct history_run *last_of(const struct shown *shown)
     size_t i = shown->history.runs.count;
 
     while (i-- > 0) {
-        if (hf_is_hold(&shown->history.runs.list[i].info) &&
-            shown->history.runs.list[i].has_ended)
+        if (history_is_hold(&shown->history.runs.list[i].run) &&
+            shown->history.runs.list[i].run.ended_by)
             return &shown->history.runs.list[i];
     }
     return NULL;
@@ -356,11 +356,11 @@ static void add_last(const struct shown *shown)
 
     if (!last)
         return;
-    if (last->info.result.ending)
+    if (last->run.result.ending)
         snprintf(took, sizeof(took), ", ran %s, waited %s",
                  history_run_time(last).text, history_waited(last).text);
-    line_add(&shown->ctl->out, last->info.token ? "last held" : "last try",
-             "%s; %s%s", history_describe(last).text,
+    line_add(&shown->ctl->out, last->run.token ? "last held" : "last try",
+             "%s; %s%s", history_describe(&last->run.who).text,
              history_outcome(last).text, took);
 }
 
@@ -419,7 +419,6 @@ static void others_json(const struct shown *shown, struct hf_json *json)
         if (!info)
             continue;
         hf_json_object(json, NULL);
-        hf_json_text(json, "key", info->key);
         hold_json(json, info, 0);
         hf_json_object_end(json);
     }

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api/fields.h"
 #include "base/escape.h"
 #include "cli/phrase.h"
 #include "cli/terminal.h"
@@ -31,18 +32,13 @@ struct watching {
     uint64_t printed; /* changes printed so far, for --count */
 };
 
-/* Formats the time of a change, or the present time if `wall_ms` is 0
+/* Returns the time of a change, or the present time if `wall_ms` is 0
  * (unknown). */
-static struct hf_utc_text time_text(const struct watching *watching,
-                                    int64_t wall_ms)
+static int64_t time_of(const struct watching *watching, int64_t wall_ms)
 {
     struct lockctl *ctl = watching->ctl;
-    struct hf_wall wall = {hf_duration_ms(wall_ms).ns};
 
-    if (wall_ms == 0)
-        wall = ctl->sys.wall(&ctl->sys);
-    return ctl->options.is_json ? hf_utc_print(wall, 3)
-                                : time_print(wall.ns / 1000000);
+    return wall_ms ? wall_ms : ctl->sys.wall(&ctl->sys).ns / 1000000;
 }
 
 /* ---- as text ------------------------------------------------------------- */
@@ -78,8 +74,8 @@ static void add_text(const struct watching *watching,
     struct hf_buf line = HF_BUF_INIT(8192);
 
     (void)hf_buf_printf(&line, "%s  %-*s  %s",
-                        time_text(watching, event->wall_ms).text, CAUSE_WIDTH,
-                        hold_event_text(event->kind), info->key);
+                        time_print(time_of(watching, event->wall_ms)).text,
+                        CAUSE_WIDTH, hold_event_text(event->kind), info->key);
     if (!line.failed) {
         add_piece(&line, 0, "request ", event->force.id);
         add_piece(&line, 0, "by ", hold_force_text(&event->force).text);
@@ -103,14 +99,13 @@ static void add_text(const struct watching *watching,
 
 /* ---- as JSON lines ------------------------------------------------------- */
 
-static void add_json(const struct watching *watching,
-                     const struct hf_event *event)
+static void add_json(const struct watching *watching, struct hf_event event)
 {
     struct hf_json json;
 
+    event.wall_ms = time_of(watching, event.wall_ms);
     hf_json_begin_line(&json, &watching->ctl->out);
-    hf_json_text(&json, "time", time_text(watching, event->wall_ms).text);
-    hold_event_json(&json, event);
+    hf_json_fields(&json, hf_event_fields, &event);
     hf_json_end_line(&json);
 }
 
@@ -121,10 +116,10 @@ static void add_state_json(const struct watching *watching, const char *state)
     struct hf_json json;
 
     hf_json_begin_line(&json, &watching->ctl->out);
-    hf_json_text(&json, "time", time_text(watching, 0).text);
-    hf_json_text(&json, "change", state);
+    hf_json_text(&json, "event", state);
+    hf_json_u64(&json, "revision", watching->request.in.watch.after);
+    hf_json_i64(&json, "at_ms", time_of(watching, 0));
     hf_json_text(&json, "store", watching->ctl->transport->name);
-    hf_json_decimal(&json, "at_revision", watching->request.in.watch.after);
     hf_json_end_line(&json);
 }
 
@@ -161,7 +156,7 @@ static bool print_events(struct watching *watching)
     for (size_t i = 0;
          i < request->out.watch.event_count && watching->printed < most; i++) {
         if (watching->ctl->options.is_json)
-            add_json(watching, &request->out.watch.events[i]);
+            add_json(watching, request->out.watch.events[i]);
         else
             add_text(watching, &request->out.watch.events[i]);
         watching->printed++;

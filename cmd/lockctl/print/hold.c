@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/fields.h"
 #include "base/duration.h"
 #include "base/escape.h"
 #include "cli/date.h"
@@ -102,30 +103,13 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
                uint64_t position)
 {
     hf_json_text(json, "state", hold_state_name(hold_state_of(info)));
-    hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
     if (info->kind == HF_WAITER)
         hf_json_u64(json, "place", position);
-    else if (hf_is_hold(info))
-        hf_hold_json_token(json, info->token);
-    hf_hold_json_who(json, info);
-    hf_json_i64(json, "age_ms", info->age_ms);
-    if (info->lease_known) {
-        hf_json_i64(json, "lease_ttl_ms", info->lease_ttl_ms);
-        hf_json_i64(json, "lease_remaining_ms", info->lease_remaining_ms);
-    } else {
-        hf_json_null(json, "lease_ttl_ms");
-        hf_json_null(json, "lease_remaining_ms");
-    }
-    if (info->is_upper_bound)
-        hf_json_bool(json, "lease_remaining_at_most", true);
-    if (info->revoked)
-        hf_json_bool(json, "revoked", true);
+    hf_json_fields(json, hf_hold_fields, info);
     if (hold_state_of(info) == HOLD_LEFT) {
-        hf_json_text(json, "command_ended",
-                     hf_utc_print_ms(info->left.wall_ms, 0).text);
+        hf_json_i64(json, "command_ended_ms", info->left.wall_ms);
         hf_json_i64(json, "command_status", info->left.status);
     }
-    hf_hold_json_ids(json, info);
 }
 
 const char *hold_event_text(enum hf_event_kind kind)
@@ -147,16 +131,6 @@ const char *hold_event_text(enum hf_event_kind kind)
                : hf_event_names[kind];
 }
 
-void hold_force_json(struct hf_json *json, const struct hf_force_summary *force)
-{
-    if (!force->asked_by[0])
-        return;
-    hf_json_text(json, "id", force->id);
-    hf_json_text(json, "asked_by", force->asked_by);
-    hf_json_text(json, "approved_by", force->approved_by);
-    hf_json_text(json, "reason", force->reason);
-}
-
 struct phrase hold_force_text(const struct hf_force_summary *force)
 {
     if (!force->asked_by[0])
@@ -164,24 +138,6 @@ struct phrase hold_force_text(const struct hf_force_summary *force)
     return phrase_of("%s%s%s: %s", force->asked_by,
                      force->approved_by[0] ? " and " : "", force->approved_by,
                      force->reason);
-}
-
-void hold_record_json(struct hf_json *json, const struct hf_hold_info *info)
-{
-    hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
-    if (hf_is_hold(info))
-        hf_hold_json_token(json, info->token);
-    hf_hold_json_who(json, info);
-    hf_hold_json_ids(json, info);
-}
-
-void hold_event_json(struct hf_json *json, const struct hf_event *event)
-{
-    hf_json_text(json, "change", hf_event_names[event->kind]);
-    hf_json_text(json, "key", event->info.key);
-    hf_json_decimal(json, "at_revision", event->revision);
-    hold_force_json(json, &event->force);
-    hold_record_json(json, &event->info);
 }
 
 void holder_add_cells(struct table *table, const struct hf_holder *who)

@@ -13,7 +13,6 @@
 #include "base/utc.h"
 #include "cli/phrase.h"
 #include "cli/table.h"
-#include "client/hold_json.h"
 
 enum hold_state {
     HOLD_LIVE, /* The kernel reports that a process of the job is alive. */
@@ -63,19 +62,6 @@ struct phrase lease_left(const struct hf_hold_info *info);
  * a waiter, `position` is its place in the queue, counted from 1. */
 void hold_json(struct hf_json *json, const struct hf_hold_info *info,
                uint64_t position);
-/* Adds the members that describe an event: its kind, key and revision, and the
- * hold or waiter that it concerns. */
-void hold_event_json(struct hf_json *json, const struct hf_event *event);
-/* Adds only the members that are stored in the record itself: mode, token,
- * holder and ids. */
-void hold_record_json(struct hf_json *json, const struct hf_hold_info *info);
-/*
- * Adds the members that describe a force-release (the ending of a hold by
- * operators): its id, who asked for it, who approved it, and why. Adds nothing
- * if nobody has asked for one.
- */
-void hold_force_json(struct hf_json *json,
-                     const struct hf_force_summary *force);
 /*
  * Describes a force-release as "alice and bob: REASON", or as "alice: REASON"
  * if nobody has approved it. The text is not escaped, and is "" if nobody has
@@ -87,7 +73,7 @@ struct phrase hold_force_text(const struct hf_force_summary *force);
 const char *hold_event_text(enum hf_event_kind kind);
 
 /* Formats a time for people, as local time with its offset (RFC 3339). Returns
- * "" for 0. JSON output uses UTC instead. */
+ * "" for 0. */
 struct hf_utc_text time_print(int64_t wall_ms);
 
 /* Adds three cells for a holder or waiter: where it runs, its pid and its

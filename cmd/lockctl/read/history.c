@@ -10,31 +10,14 @@
 #include <sys/param.h>
 
 #include "audit/source.h"
-#include "audit/spans.h"
 #include "base/array.h"
 #include "cli/phrase.h"
 #include "cli/user.h"
 #include "client/call.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/output.h"
-#include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/read/map.h"
 #include "cmd/lockctl/read/other_users.h"
-
-/*
- * Sets the run's result. The time of the run's end may be unknown, because etcd
- * does not record when a change was made. If so, and the result is known, we
- * compute that time from the run's start and duration.
- */
-static void set_result(struct history_run *run, struct hf_result result)
-{
-    if (!hf_result_is_valid(&result))
-        result = (struct hf_result){.ending = HF_ENDING_UNKNOWN};
-    run->info.result = result;
-    if (result.ending && !run->ended_ms)
-        run->ended_ms =
-            hf_add_saturated(run->info.who.since_wall_ms, result.ran_ms);
-}
 
 static bool is_asked_for(const struct history *history, const char *key)
 {
@@ -46,7 +29,7 @@ static bool is_asked_for(const struct history *history, const char *key)
 int history_compare_jobs(const struct history_run *a,
                          const struct history_run *b)
 {
-    int order = strcmp(a->info.key, b->info.key);
+    int order = strcmp(a->run.key, b->run.key);
 
     return order ? order : (a->owner > b->owner) - (a->owner < b->owner);
 }
@@ -56,12 +39,13 @@ int history_compare_jobs(const struct history_run *a,
  * depend on clocks. A run whose command could not start has no token, so we
  * compute the token that a grant at the revision of its record would have had.
  */
-static uint64_t token_of(const struct history_run *run)
+static uint64_t token_of(const struct history_run *entry)
 {
-    uint64_t token = run->info.token;
+    const struct hf_run_stamp *ended = &entry->run.steps[HF_RUN_ENDED];
+    uint64_t token = entry->run.token;
 
-    if (run->end == HF_EVENT_NOT_STARTED)
-        (void)hf_token_make(run->info.who.epoch, run->info.created, &token);
+    if (entry->run.ended_by == HF_WHY_NOT_STARTED)
+        (void)hf_token_make(ended->epoch, ended->revision, &token);
     return token;
 }
 
@@ -91,63 +75,90 @@ static int by_start(const void *left, const void *right)
         return a->order_ms < b->order_ms ? -1 : 1;
     if (by_token(a, b))
         return by_token(a, b);
-    return memcmp(a->info.who.grant, b->info.who.grant,
-                  sizeof(a->info.who.grant));
+    return memcmp(a->run.who.grant, b->run.who.grant, HF_GRANT_ID_SIZE);
 }
 
-static enum hf_event_kind end_of(const struct hf_audit_span *span)
+/* Reads the runs of one cluster. */
+struct reader {
+    struct hf_source source;
+    struct history *history;
+    /* A local store has only changes. This database joins them into runs. */
+    struct hf_history *changes;
+    uint32_t epoch; /* the highest epoch in which a key was granted */
+};
+
+static enum hf_err take_change(struct hf_source *source,
+                               const struct hf_audit_row *row,
+                               struct hf_error *error)
 {
-    if (span->kind == HF_SPAN_NOT_STARTED)
-        return HF_EVENT_NOT_STARTED;
-    if (span->end == HF_WHY_EPOCH)
-        return HF_EVENT_OUTDATED;
-    if (span->end == HF_WHY_FORCED)
-        return HF_EVENT_FORCED;
-    if (span->force.approved_by[0])
-        return HF_EVENT_REVOKED;
-    if (span->end == HF_WHY_EXPIRED)
-        return span->token ? HF_EVENT_ENDED : HF_EVENT_WAIT_ENDED;
-    return span->token ? HF_EVENT_RELEASED : HF_EVENT_LEFT;
+    const struct reader *reader = (const struct reader *)source;
+
+    return reader->changes ? hf_history_append(reader->changes, row, 1, error)
+                           : HF_ERR_OK;
 }
 
-static void add_span(struct history *history, const struct hf_audit_span *span,
-                     bool is_current)
+static void take_run(void *context, const struct hf_run *run)
 {
-    struct history_run run = {.info = {.kind = HF_WAITER,
-                                       .who = span->who,
-                                       .token = span->token,
-                                       .created = span->revision},
-                              .force = span->force,
-                              .queued_ms = span->queued_ms};
-
-    history->has_gaps |= span->end == HF_WHY_DAMAGED;
-    if (span->kind == HF_SPAN_GAP ||
-        (span->kind == HF_SPAN_HOLD && !span->token) ||
-        span->end == HF_WHY_GRANTED || span->end == HF_WHY_TAKEN_BACK ||
-        !is_asked_for(history, span->key))
-        return;
-    if (span->kind != HF_SPAN_WAIT)
-        run.info.kind = span->who.mode == HF_SHARED ? HF_SHARE : HF_HOLD;
-    memcpy(run.info.key, span->key, sizeof(run.info.key));
-    run.info.who.epoch =
-        span->token ? hf_token_epoch(span->token) : span->epoch;
-    run.is_end_unknown =
-        span->until_ms == INT64_MAX ? !is_current : span->end == HF_WHY_UNKNOWN;
-    run.has_ended = run.is_end_unknown || span->until_ms != INT64_MAX;
+    struct reader *reader = context;
+    struct history *history = reader->history;
     /*
      * If the run has not ended, assume that its lease is valid. add_current
      * later sets the real state of the lease, unless the run began after
      * history_read listed the current holds.
      */
-    run.info.lease_known = !run.has_ended;
-    if (run.has_ended)
-        run.end = end_of(span);
-    if (run.has_ended && !run.is_end_unknown) {
-        run.ended_ms = span->until_ms;
-        run.latest_ms = span->latest_ms;
-    }
-    set_result(&run, span->result);
-    history_add(history, &run);
+    struct history_run entry = {.run = *run, .state = HOLD_LEASE};
+
+    reader->epoch = MAX(reader->epoch, hf_token_epoch(run->token));
+    history->has_gaps |= run->ended_by == HF_WHY_DAMAGED;
+    if (hf_run_is_anonymous(run) || run->ended_by == HF_WHY_TAKEN_BACK ||
+        !is_asked_for(history, run->key) || history->runs.count > HF_SPANS_MAX)
+        return;
+    if (!hf_result_is_valid(&run->result))
+        entry.run.result = (struct hf_result){.ending = HF_ENDING_UNKNOWN};
+    history_add(history, &entry);
+}
+
+/*
+ * Marks the end of a run as unknown if the trail may lack it. That is so if the
+ * trail does not reach the present, or if the keys have since moved to another
+ * cluster, where they get a higher epoch.
+ */
+static void doubt_open_run(const struct reader *reader, struct hf_run *run)
+{
+    uint32_t epoch = run->token ? hf_token_epoch(run->token)
+                                : run->steps[HF_RUN_QUEUED].epoch;
+
+    if (run->ended_by || (reader->source.is_current && epoch >= reader->epoch))
+        return;
+    run->ended_by = HF_WHY_UNKNOWN;
+    hf_run_derive(run);
+}
+
+/* Adds the source's runs to the history; after an error it adds none. */
+static enum hf_err read_runs(struct reader *reader, struct hf_error *error)
+{
+    struct history_runs *runs = &reader->history->runs;
+    size_t first = runs->count;
+    enum hf_err err = HF_ERR_OK;
+
+    if (!hf_supports(reader->source.transport, HF_FEATURE_TRAIL))
+        err = hf_history_open(HF_HISTORY_TEMPORARY, NULL, false,
+                              &reader->changes, error);
+    if (!err)
+        err = hf_source_read(&reader->source, error);
+    if (!err && reader->changes)
+        err = hf_history_each_run(reader->changes, take_run, reader, error);
+    hf_history_close(reader->changes);
+    if (!err && runs->count > HF_SPANS_MAX)
+        err = hf_error_set(error, HF_ERR_USAGE,
+                           "more than %d holds and waits; ask for fewer keys "
+                           "or a shorter time",
+                           HF_SPANS_MAX);
+    if (err)
+        runs->count = first;
+    for (size_t i = first; i < runs->count; i++)
+        doubt_open_run(reader, &runs->list[i].run);
+    return err;
 }
 
 /*
@@ -160,40 +171,40 @@ static enum hf_err read_cluster(struct lockctl *ctl, struct history *history,
                                 const struct hf_error *away,
                                 struct hf_error *error)
 {
-    struct hf_spans spans = {.window.last_ms = INT64_MAX,
-                             .wants_not_started = true};
-    struct hf_source source = {.spans = &spans,
-                               .sys = &ctl->sys,
-                               .transport = ctl->transport,
-                               .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
-                               .cluster = cluster,
-                               .jobs = history->sums,
-                               .job_count = history->sum_count,
-                               .job_room = history->sum_count,
-                               .is_exact_key = history->is_exact_key,
-                               .from_ms = history->from_ms,
-                               .last = history->wants_sums,
-                               .skip_runs = history->skip_runs};
+    struct reader reader = {
+        .source = {.take = take_change,
+                   .take_run = take_run,
+                   .sys = &ctl->sys,
+                   .transport = ctl->transport,
+                   .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
+                   .cluster = cluster,
+                   .jobs = history->sums,
+                   .job_count = history->sum_count,
+                   .job_room = history->sum_count,
+                   .is_exact_key = history->is_exact_key,
+                   .from_ms = history->from_ms,
+                   .last = history->wants_sums,
+                   .skip_runs = history->skip_runs},
+        .history = history};
+    struct hf_source *source = &reader.source;
     enum hf_err err;
 
-    memcpy(source.key, history->key, strlen(history->key) + 1);
+    memcpy(source->key, history->key, strlen(history->key) + 1);
     if (away)
-        source.away = *away;
-    err = hf_source_read(&source, error);
-    if (!err && source.away.code)
+        source->away = *away;
+    err = read_runs(&reader, error);
+    if (!err && source->away.code)
         lockctl_note("nothing is known after %s: %s",
-                     source.watermark_ms ? time_print(source.watermark_ms).text
-                                         : "the last change in the trail",
-                     source.away.text);
-    for (size_t i = 0; !err && i < spans.found.count; i++)
-        add_span(history, &spans.found.list[i], source.is_current);
-    history->sums = source.jobs;
-    history->sum_count = source.job_count;
-    history->first_ms = source.is_unused ? 0 : source.began_ms;
-    history->from_ms = source.from_ms;
+                     source->watermark_ms
+                         ? time_print(source->watermark_ms).text
+                         : "the last change in the trail",
+                     source->away.text);
+    history->sums = source->jobs;
+    history->sum_count = source->job_count;
+    history->first_ms = source->is_unused ? 0 : source->began_ms;
+    history->from_ms = source->from_ms;
     history->has_gaps |=
-        err != HF_ERR_USAGE && (source.may_lack_runs || !source.is_current);
-    hf_spans_clear(&spans);
+        err != HF_ERR_USAGE && (source->may_lack_runs || !source->is_current);
     return err;
 }
 
@@ -239,6 +250,36 @@ void history_note_gaps(const struct history *history)
                      "lockaudit who --since shows the gaps");
 }
 
+/* Makes the run agree with its record in the store. That record has no time of
+ * the end, so we compute that time from the run's start and duration. */
+static void set_record(struct history_run *entry,
+                       const struct hf_hold_info *info)
+{
+    struct hf_run *run = &entry->run;
+
+    entry->state = hold_state_of(info);
+    entry->age_ms = info->age_ms;
+    memcpy(run->key, info->key, sizeof(run->key));
+    run->token = info->token;
+    run->who = info->who;
+    run->ended_by = HF_WHY_NONE;
+    run->until_ms = INT64_MAX;
+    run->steps[HF_RUN_ENDED] = (struct hf_run_stamp){.epoch = 0};
+    if (info->result.ending) {
+        if (hf_result_is_valid(&info->result))
+            run->result = info->result;
+        run->ended_by = info->token ? HF_WHY_RELEASED : HF_WHY_NOT_STARTED;
+        run->until_ms =
+            hf_add_saturated(info->who.since_wall_ms, run->result.ran_ms);
+        run->steps[HF_RUN_ENDED] =
+            (struct hf_run_stamp){.epoch = info->who.epoch,
+                                  .revision = info->created,
+                                  .time_ms = run->until_ms};
+    }
+    run->sure_ms = run->until_ms;
+    hf_run_derive(run);
+}
+
 /*
  * Merges a current hold or waiter, or the record of a key's last run, into the
  * history. The list of past changes is not enough, for two reasons: the run may
@@ -248,41 +289,30 @@ void history_note_gaps(const struct history *history)
 static void add_current(struct history *history,
                         const struct hf_hold_info *info)
 {
-    struct history_run run = {.info = *info};
+    struct history_run entry = {.is_forgotten = info->result.ending};
 
     if (!is_asked_for(history, info->key))
         return;
-    if (info->result.ending) {
-        run.has_ended = true;
-        run.end = info->token ? HF_EVENT_RELEASED : HF_EVENT_NOT_STARTED;
-        run.queued_ms = HISTORY_FORGOTTEN;
-        set_result(&run, info->result);
-    }
     for (size_t i = 0; i < history->runs.count; i++) {
-        struct history_run *known = &history->runs.list[i];
+        const struct hf_run *known = &history->runs.list[i].run;
 
-        if (known->info.kind != info->kind ||
-            known->info.token != info->token ||
-            memcmp(known->info.who.grant, info->who.grant,
-                   sizeof(info->who.grant)) != 0)
+        if (history_is_hold(known) != hf_is_hold(info) ||
+            known->token != info->token ||
+            memcmp(known->who.grant, info->who.grant, HF_GRANT_ID_SIZE) != 0)
             continue;
-        run.queued_ms = known->queued_ms;
-        run.force = known->force;
-        if (run.has_ended && run.force.approved_by[0])
-            run.end = HF_EVENT_FORCED;
-        if (!known->has_ended || known->is_end_unknown)
-            *known = run;
+        if (!known->ended_by || known->ended_by == HF_WHY_UNKNOWN)
+            set_record(&history->runs.list[i], info);
         return;
     }
-    history_add(history, &run);
+    set_record(&entry, info);
+    history_add(history, &entry);
 }
 
 /* Whether the run has lost its lock, and we know of no force-release that
  * explains it. */
-static bool is_loss_unexplained(const struct history_run *run)
+static bool is_loss_unexplained(const struct hf_run *run)
 {
-    return run->info.result.ending == HF_ENDING_LOST &&
-           !run->force.approved_by[0];
+    return run->result.ending == HF_ENDING_LOST && !run->force.approved_by[0];
 }
 
 /*
@@ -300,26 +330,26 @@ static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,
     enum hf_err err;
 
     for (size_t i = 0; i < history->runs.count; i++)
-        is_needed |= is_loss_unexplained(&history->runs.list[i]);
+        is_needed |= is_loss_unexplained(&history->runs.list[i].run);
     if (!is_needed || !hf_supports(ctl->transport, HF_FEATURE_PERSONS))
         return HF_ERR_OK;
     memcpy(list.key, history->key, strlen(history->key) + 1);
     err = lockctl_call(ctl, &list, error);
     for (size_t i = 0; !err && i < history->runs.count; i++) {
-        struct history_run *run = &history->runs.list[i];
+        struct hf_run *run = &history->runs.list[i].run;
 
         for (size_t j = 0;
              is_loss_unexplained(run) && j < list.out.forces.count; j++) {
             const struct hf_force *force = &list.out.forces.items[j];
 
             if (!force->approval.approved_by[0] ||
-                force->hold.token != run->info.token ||
-                strcmp(force->hold.key, run->info.key) != 0 ||
-                memcmp(force->hold.who.grant, run->info.who.grant,
-                       sizeof(run->info.who.grant)) != 0)
+                force->hold.token != run->token ||
+                strcmp(force->hold.key, run->key) != 0 ||
+                memcmp(force->hold.who.grant, run->who.grant,
+                       HF_GRANT_ID_SIZE) != 0)
                 continue;
             run->force = force->approval;
-            run->end = HF_EVENT_FORCED;
+            run->ended_by = HF_WHY_FORCED;
         }
     }
     hf_request_clear(&list);
@@ -344,7 +374,7 @@ static enum hf_err sort_runs(struct history *history, struct hf_error *error)
     for (size_t i = 0; i < count; i++) {
         const struct history_run *before = i ? &runs[i - 1] : NULL;
 
-        runs[i].order_ms = runs[i].info.who.since_wall_ms;
+        runs[i].order_ms = runs[i].run.who.since_wall_ms;
         if (before && token_of(before) && by_token(before, &runs[i]) < 0 &&
             history_compare_jobs(before, &runs[i]) == 0)
             runs[i].order_ms = MAX(runs[i].order_ms, before->order_ms);
@@ -401,59 +431,88 @@ enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
 void history_clear(struct history *history)
 {
     free(history->runs.list);
+    free(history->records.list);
     free(history->jobs.list);
     free(history->sums);
     memset(history, 0, sizeof(*history));
 }
 
-bool history_may_have_ended_since(const struct history_run *run, int64_t ms)
+bool history_is_hold(const struct hf_run *run)
 {
-    return MAX(run->ended_ms, run->latest_ms) >= ms;
+    return run->token || run->ended_by == HF_WHY_NOT_STARTED;
 }
 
-bool history_has_failed(const struct history_run *run)
+bool history_is_in_progress(const struct history_run *entry)
 {
-    const struct hf_result *result = &run->info.result;
-
-    if (!hf_is_hold(&run->info) || run->is_end_unknown)
-        return false;
-    if (!run->has_ended)
-        return !hold_is_valid(hold_state_of(&run->info));
-    return run->end != HF_EVENT_RELEASED || result->status ||
-           result->ending > HF_ENDING_EXIT;
+    return !entry->run.ended_by && hold_is_valid(entry->state);
 }
 
-/* Returns how the run ended, or its present state. With `is_json` the result is
- * one of the stable names for programs. */
-static const char *history_state(const struct history_run *run, bool is_json)
+int64_t history_ended_ms(const struct hf_run *run)
 {
-    enum hold_state state = hold_state_of(&run->info);
+    const struct hf_run_stamp *ended = &run->steps[HF_RUN_ENDED];
 
-    if (run->is_end_unknown)
+    if (!run->ended_by || run->ended_by == HF_WHY_UNKNOWN)
+        return 0;
+    /* A time that the arbiter could not confirm is nearly always right. */
+    if (hf_run_is_unconfirmed(run, HF_RUN_ENDED) &&
+        ended->time_ms != ended->seen_ms)
+        return MAX(ended->time_ms, run->who.since_wall_ms);
+    return run->until_ms;
+}
+
+bool history_may_have_ended_since(const struct hf_run *run, int64_t ms)
+{
+    return history_ended_ms(run) && run->until_ms >= ms;
+}
+
+bool history_has_failed(const struct history_run *entry)
+{
+    return entry->run.state == HF_RUN_FAILED ||
+           (entry->run.state == HF_RUN_RUNNING && !hold_is_valid(entry->state));
+}
+
+static enum hf_event_kind end_of(const struct hf_run *run)
+{
+    if (run->ended_by == HF_WHY_NOT_STARTED)
+        return HF_EVENT_NOT_STARTED;
+    if (run->ended_by == HF_WHY_EPOCH)
+        return HF_EVENT_OUTDATED;
+    if (run->ended_by == HF_WHY_FORCED)
+        return HF_EVENT_FORCED;
+    if (run->ended_by == HF_WHY_EXPIRED)
+        return run->token ? HF_EVENT_ENDED : HF_EVENT_WAIT_ENDED;
+    return run->token ? HF_EVENT_RELEASED : HF_EVENT_LEFT;
+}
+
+/* Returns how the run ended, or its present state. */
+static const char *state_text(const struct history_run *entry)
+{
+    const struct hf_run *run = &entry->run;
+
+    if (run->ended_by == HF_WHY_UNKNOWN)
         return "unknown";
-    if (run->has_ended)
-        return is_json ? hf_event_names[run->end] : hold_event_text(run->end);
-    if (run->info.kind == HF_WAITER && hold_is_valid(state))
+    if (run->ended_by)
+        return hold_event_text(end_of(run));
+    if (!hold_is_valid(entry->state))
+        return HF_CAUSE_LOST;
+    if (!run->token)
         return "waiting";
-    if (!is_json && state != HOLD_LEFT)
-        return hold_is_valid(state) ? "running" : HF_CAUSE_LOST;
-    return hold_state_name(state);
+    return entry->state == HOLD_LEFT ? hold_state_name(HOLD_LEFT) : "running";
 }
 
-struct phrase history_outcome(const struct history_run *run)
+struct phrase history_outcome(const struct history_run *entry)
 {
-    struct hf_cause cause = hf_result_cause(&run->info.result);
+    struct hf_cause cause = hf_result_cause(&entry->run.result);
 
     /* The record of a job does not know of a force-release. So begin with the
      * words that `lockctl jobs` has for this run. */
-    if (run->force.approved_by[0] && run->has_ended)
+    if (entry->run.force.approved_by[0] && entry->run.ended_by)
         return phrase_of("%s (%s)", cause.text[0] ? cause.text : HF_CAUSE_LOST,
-                         history_state(run, false));
-    return phrase_of("%s",
-                     cause.text[0] ? cause.text : history_state(run, false));
+                         state_text(entry));
+    return phrase_of("%s", cause.text[0] ? cause.text : state_text(entry));
 }
 
-static struct phrase duration_print(int64_t ms)
+struct phrase history_duration(int64_t ms)
 {
     if (ms >= 100 && ms < 10000)
         return phrase_of("%d.%ds", (int)(ms / 1000), (int)(ms / 100 % 10));
@@ -464,65 +523,48 @@ static struct phrase duration_print(int64_t ms)
  * Formats the duration of a run that has no recorded result. The duration of a
  * run that died is left empty, because we know only when its death was noticed.
  */
-static struct phrase duration_of(const struct history_run *run)
+static struct phrase duration_of(const struct history_run *entry)
 {
-    int64_t since_ms = run->info.who.since_wall_ms;
+    int64_t since_ms = entry->run.who.since_wall_ms;
+    int64_t ended_ms = history_ended_ms(&entry->run);
 
-    if (!run->has_ended && hold_is_valid(hold_state_of(&run->info)))
-        return duration_print(run->info.age_ms);
-    if (since_ms > 0 && run->ended_ms >= since_ms &&
-        run->end != HF_EVENT_ENDED && run->end != HF_EVENT_WAIT_ENDED)
-        return duration_print(run->ended_ms - since_ms);
+    if (history_is_in_progress(entry))
+        return history_duration(entry->age_ms);
+    if (since_ms > 0 && ended_ms >= since_ms &&
+        entry->run.ended_by != HF_WHY_EXPIRED)
+        return history_duration(ended_ms - since_ms);
     return (struct phrase){""};
 }
 
-struct phrase history_run_time(const struct history_run *run)
+struct phrase history_run_time(const struct history_run *entry)
 {
-    if (run->info.result.ending)
-        return duration_print(run->info.result.ran_ms);
-    return hf_is_hold(&run->info) ? duration_of(run) : (struct phrase){""};
+    if (entry->run.result.ending)
+        return history_duration(entry->run.result.ran_ms);
+    return history_is_hold(&entry->run) ? duration_of(entry)
+                                        : (struct phrase){""};
 }
 
-struct phrase history_waited(const struct history_run *run)
+struct phrase history_waited(const struct history_run *entry)
 {
-    if (run->info.result.ending)
-        return duration_print(run->info.result.waited_ms);
-    if (hf_is_hold(&run->info))
+    if (entry->run.result.ending)
+        return history_duration(entry->run.result.waited_ms);
+    if (history_is_hold(&entry->run))
         return (struct phrase){""};
-    return duration_of(run);
-}
-
-void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms)
-{
-    if (wall_ms)
-        hf_json_text(json, name, hf_utc_print_ms(wall_ms, 0).text);
-    else
-        hf_json_null(json, name);
+    return duration_of(entry);
 }
 
 void history_json(struct hf_json *json, const char *name,
-                  const struct history_run *run)
+                  const struct history_run *entry)
 {
     hf_json_object(json, name);
-    hf_json_text(json, "key", run->info.key);
-    hf_json_text(json, "state", history_state(run, true));
-    history_time_json(json, "ended", run->ended_ms);
-    hold_record_json(json, &run->info);
-    hf_json_bool(json, "failed", history_has_failed(run));
-    hf_json_text(json, "outcome", hf_ending_names[run->info.result.ending]);
-    if (run->info.result.ending) {
-        hf_json_u64(json, "status", run->info.result.status);
-        hf_json_i64(json, "ran_ms", run->info.result.ran_ms);
-        hf_json_i64(json, "waited_ms", run->info.result.waited_ms);
-    }
-    hold_force_json(json, &run->force);
+    hf_json_fields(json, hf_run_fields, &entry->run);
+    if (!entry->run.ended_by)
+        hf_json_text(json, "record_state", hold_state_name(entry->state));
     hf_json_object_end(json);
 }
 
-struct phrase history_describe(const struct history_run *run)
+struct phrase history_describe(const struct hf_holder *who)
 {
-    const struct hf_holder *who = &run->info.who;
-
     return phrase_of(
         "%s, started by %s on %s at %s%s",
         who->program[0] ? who->program : "a program",

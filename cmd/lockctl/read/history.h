@@ -7,46 +7,31 @@
 #ifndef LOCKCTL_READ_HISTORY_H
 #define LOCKCTL_READ_HISTORY_H
 
+#include "api/run.h"
 #include "base/array.h"
-#include "base/json.h"
-#include "base/utc.h"
 #include "cli/phrase.h"
 #include "cmd/lockctl/context/lockctl.h"
+#include "cmd/lockctl/print/hold.h"
 
-/*
- * The value of `queued_ms` for a run that is missing from the list of changes
- * or the trail. We know of such a run only because the store separately keeps a
- * record of each key's last run.
- */
-enum { HISTORY_FORGOTTEN = -1 };
-
+/* A run, and what only lockctl knows about it. */
 struct history_run {
-    struct hf_hold_info info;
-    /* Who forced or revoked the hold, if anybody did. */
-    struct hf_force_summary force;
-    bool has_ended;
-    /* The run ended during a period that the history does not cover, so `end`
-     * is meaningless. */
-    bool is_end_unknown;
-    enum hf_event_kind end; /* the event that ended it */
-    /* When the run ended, in ms since 1970; 0 if it has not ended or the time
-     * is unknown. */
-    int64_t ended_ms;
+    struct hf_run run;
+    /* For a run that has not ended: the state and age of its record in the
+     * store. */
+    enum hold_state state;
+    int64_t age_ms;
     /*
-     * A time by which the run had certainly ended, or 0 if none is known. If
-     * the arbiter is unsure of the exact time, this can be later than
-     * `ended_ms`.
+     * The run is missing from the list of changes or the trail. We know of such
+     * a run only because the store separately keeps a record of each key's last
+     * run.
      */
-    int64_t latest_ms;
+    bool is_forgotten;
     /*
      * The time by which runs are sorted. Normally this is the run's start. If a
      * run of the same key has a lower token but a later start, that later time
      * is used, so that the runs stay in the order of their tokens.
      */
     int64_t order_ms;
-    /* When the holder began to wait, in ms since 1970; 0 if it is not known to
-     * have waited. */
-    int64_t queued_ms;
     /* The uid of the user from whose store the run was read (other_users.h), or
      * 0 for our own store. */
     uint32_t owner;
@@ -54,6 +39,19 @@ struct history_run {
 
 struct history_runs {
     struct history_run *list;
+    size_t count;
+    size_t capacity;
+};
+
+/* A record of a key, with the uid of the user from whose store it was read, or
+ * 0. */
+struct history_record {
+    struct hf_hold_info info;
+    uint32_t owner;
+};
+
+struct history_records {
+    struct history_record *list;
     size_t count;
     size_t capacity;
 };
@@ -93,9 +91,10 @@ struct history {
     struct hf_job_totals *sums;
     size_t sum_count;
     struct history_runs runs;
-    struct history_jobs jobs; /* only `lockctl jobs` fills this */
-    int64_t first_ms;         /* when the history begins, or 0 if it is empty */
-    bool lacks_store;         /* The store of another user could not be read. */
+    struct history_records records; /* for read/list.h and read/refused.h */
+    struct history_jobs jobs;       /* only `lockctl jobs` fills this */
+    int64_t first_ms; /* when the history begins, or 0 if it is empty */
+    bool lacks_store; /* The store of another user could not be read. */
     /* The history has a gap or a step of the clock since `from_ms`, or does not
      * reach the present. */
     bool has_gaps;
@@ -121,15 +120,28 @@ enum hf_err history_read_past(struct lockctl *ctl, struct history *history,
                               struct hf_error *error);
 /* Prints a note on standard error if runs may be missing because of gaps. */
 void history_note_gaps(const struct history *history);
-/* Appends a copy of `run` to history->runs, or sets history->failed if memory
+/* Appends a copy of `entry` to history->runs, or sets history->failed if memory
  * runs out. */
 static inline void history_add(struct history *history,
-                               const struct history_run *run)
+                               const struct history_run *entry)
 {
     struct history_runs *to = &history->runs;
 
     if (HF_ARRAY_RESERVE(to->list, to->count, to->capacity))
-        to->list[to->count++] = *run;
+        to->list[to->count++] = *entry;
+    else
+        history->failed = true;
+}
+
+/* Like history_add, for history->records. */
+static inline void history_add_record(struct history *history,
+                                      const struct hf_hold_info *info,
+                                      uint32_t owner)
+{
+    struct history_records *to = &history->records;
+
+    if (HF_ARRAY_RESERVE(to->list, to->count, to->capacity))
+        to->list[to->count++] = (struct history_record){*info, owner};
     else
         history->failed = true;
 }
@@ -156,27 +168,35 @@ int history_compare_jobs(const struct history_run *a,
                          const struct history_run *b);
 /* Sorts the runs by their job, and the runs of a job by their tokens. */
 void history_sort_by_job(struct history_runs *runs);
-/* Whether the run may have ended at or after `ms`, in ms since 1970. This goes
- * by the later of `ended_ms` and `latest_ms`. */
-bool history_may_have_ended_since(const struct history_run *run, int64_t ms);
+/* Whether the run has held its key, or has failed to start. Any other run has
+ * only waited. */
+bool history_is_hold(const struct hf_run *run);
+/* Whether the run has not ended, and its record is still in force. */
+bool history_is_in_progress(const struct history_run *entry);
+/* Returns when the run ended, in ms since 1970; 0 if it has not ended or the
+ * time is unknown. */
+int64_t history_ended_ms(const struct hf_run *run);
+/* Whether the run's end is known, and may lie at or after `ms`, in ms since
+ * 1970. */
+bool history_may_have_ended_since(const struct hf_run *run, int64_t ms);
 /* Whether the run is a hold whose job is known to have failed, died or lost its
  * lease. */
-bool history_has_failed(const struct history_run *run);
+bool history_has_failed(const struct history_run *entry);
 /* Returns the outcome for people, such as "ok", "exit 3" or "SIGKILL". If no
  * outcome is known, returns the state of the run. */
-struct phrase history_outcome(const struct history_run *run);
+struct phrase history_outcome(const struct history_run *entry);
+/* Formats a duration, with tenths of a second if it is short. */
+struct phrase history_duration(int64_t ms);
 /* Formats how long the run held the key, or "" if that is unknown. */
-struct phrase history_run_time(const struct history_run *run);
+struct phrase history_run_time(const struct history_run *entry);
 /* Formats how long the run waited for the key, or "" if that is unknown. */
-struct phrase history_waited(const struct history_run *run);
+struct phrase history_waited(const struct history_run *entry);
 /* Describes the run's program, and who started it where and when. The text is
  * not escaped. */
-struct phrase history_describe(const struct history_run *run);
+struct phrase history_describe(const struct hf_holder *who);
 /* Adds an object with all details of the run. `name` is its member name, or
  * NULL inside an array. */
 void history_json(struct hf_json *json, const char *name,
-                  const struct history_run *run);
-/* Adds a member with a time in UTC, or with null if `wall_ms` is 0. */
-void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms);
+                  const struct history_run *entry);
 
 #endif

@@ -139,11 +139,12 @@ void list_json_items(struct hf_json *json, const struct list *list)
         const struct list_line *line = &list->lines[i];
 
         hf_json_object(json, NULL);
-        hf_json_text(json, "key", line->info->key);
-        if (line->info->kind == HF_WAITER)
+        if (line->info->kind == HF_WAITER) {
             hf_json_text(json, "state", hold_state_name(HOLD_FREE));
-        else
+            hf_json_text(json, "key", line->info->key);
+        } else {
             hold_json(json, line->info, 0);
+        }
         hf_json_u64(json, "waiting", line->waiting);
         hf_json_object_end(json);
     }
@@ -215,8 +216,7 @@ static enum hf_err read_other_store(struct lockctl *ctl,
     enum hf_err err = list_read(ctl, history->key, &list, error);
 
     for (size_t i = 0; i < list.request.out.records.info_count; i++)
-        history_add(history, &(struct history_run){
-                                 .info = list.request.out.records.infos[i]});
+        history_add_record(history, &list.request.out.records.infos[i], 0);
     history->more = list.request.out.records.more || history->failed;
     list_clear(&list);
     return err;
@@ -229,16 +229,16 @@ static enum hf_err merge(struct list *list, const struct history *others,
     struct hf_hold_info *infos =
         others->failed
             ? NULL
-            : reallocarray(to->infos, to->info_count + others->runs.count,
+            : reallocarray(to->infos, to->info_count + others->records.count,
                            sizeof(*infos));
 
     if (!infos)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
     to->infos = infos;
     to->more = to->more || others->more;
-    for (size_t i = 0; i < others->runs.count; i++) {
-        infos[to->info_count++] = others->runs.list[i].info;
-        to->waiting += others->runs.list[i].info.kind == HF_WAITER;
+    for (size_t i = 0; i < others->records.count; i++) {
+        infos[to->info_count++] = others->records.list[i].info;
+        to->waiting += others->records.list[i].info.kind == HF_WAITER;
     }
     qsort(infos, to->info_count, sizeof(*infos), compare_across_users);
     free(list->lines);
@@ -254,7 +254,7 @@ static enum hf_err add_others(struct lockctl *ctl, struct list *list,
     enum hf_err err = HF_ERR_OK;
 
     others_read(ctl, read_other_store, &others);
-    if (others.runs.count || others.failed)
+    if (others.records.count || others.failed)
         err = merge(list, &others, error);
     history_clear(&others);
     return err;

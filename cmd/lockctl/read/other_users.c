@@ -34,17 +34,19 @@ enum {
 
 /*
  * The header that the child sends first. It is followed by `count` runs, which
- * are records of type struct history_run, and by `job_count` of type struct
- * hf_job_info.
+ * are records of type struct history_run, by `record_count` of type struct
+ * hf_hold_info, and by `job_count` of type struct hf_job_info.
  */
 struct head {
     uint32_t count;
+    uint32_t record_count;
     uint32_t job_count;
     uint32_t more;
     char error[HF_ERROR_TEXT_MAX]; /* "" if the store was read */
 };
 
-_Static_assert(sizeof(struct hf_job_info) <= PIPE_BUF,
+_Static_assert(sizeof(struct hf_job_info) <= PIPE_BUF &&
+                   sizeof(struct history_run) <= PIPE_BUF,
                "its write must be atomic");
 
 /* ---- in the child ------------------------------------------------------- */
@@ -96,6 +98,7 @@ static _Noreturn void send_store(const struct lockctl *root, uid_t uid,
         memcpy(head.error, error.text, strnlen(error.text, sizeof(head.error)));
     else
         head = (struct head){.count = (uint32_t)history.runs.count,
+                             .record_count = (uint32_t)history.records.count,
                              .job_count = (uint32_t)history.jobs.count};
     head.more = history.more;
     /* Each of these writes is short enough to be atomic. */
@@ -103,6 +106,9 @@ static _Noreturn void send_store(const struct lockctl *root, uid_t uid,
     for (size_t i = 0; i < head.count; i++)
         (void)!write(STDOUT_FILENO, &history.runs.list[i],
                      sizeof(*history.runs.list));
+    for (size_t i = 0; i < head.record_count; i++)
+        (void)!write(STDOUT_FILENO, &history.records.list[i].info,
+                     sizeof(struct hf_hold_info));
     for (size_t i = 0; i < head.job_count; i++)
         (void)!write(STDOUT_FILENO, &history.jobs.list[i].info,
                      sizeof(struct hf_job_info));
@@ -152,15 +158,35 @@ static bool sanitize_bool(const bool *any)
 /*
  * Copies a record that the child has sent. The child is not trusted and `from`
  * may contain any bytes, so each member is sanitized separately. Returns false
- * if the record is invalid. The next two functions work in the same way.
+ * if the record is invalid. The next three functions work in the same way.
  */
+static bool copy_holder(const struct hf_holder *from, uid_t uid,
+                        struct hf_holder *to)
+{
+    *to = (struct hf_holder){
+        /* Use the uid of the store's owner, whatever uid the record claims. */
+        .uid = uid,
+        .pid = from->pid,
+        .epoch = from->epoch,
+        .mode = from->mode,
+        .since_wall_ms = sanitize_ms(from->since_wall_ms),
+    };
+    memcpy(to->grant, from->grant, HF_GRANT_ID_SIZE);
+    COPY_TEXT(session);
+    COPY_TEXT(class_name);
+    COPY_TEXT(host);
+    COPY_TEXT(program);
+    COPY_TEXT(note);
+    return is_named((unsigned)to->mode, hf_mode_names);
+}
+
 static bool copy_info(const struct hf_hold_info *from, uid_t uid,
                       struct hf_hold_info *to)
 {
     *to = (struct hf_hold_info){
         .kind = from->kind,
         .token = from->token & INT64_MAX,
-        .created = from->created,
+        .created = from->created & INT64_MAX,
         .age_ms = sanitize_ms(from->age_ms),
         .lease_known = sanitize_bool(&from->lease_known),
         .lease_ttl_ms = sanitize_ms(from->lease_ttl_ms),
@@ -170,37 +196,38 @@ static bool copy_info(const struct hf_hold_info *from, uid_t uid,
         .left = {sanitize_ms(from->left.wall_ms), from->left.status},
         .result = from->result,
         .refused = from->refused,
-        /* Use the uid of the store's owner, whatever uid the record claims. */
-        .who.uid = uid,
-        .who.pid = from->who.pid,
-        .who.epoch = from->who.epoch,
-        .who.mode = from->who.mode,
-        .who.since_wall_ms = sanitize_ms(from->who.since_wall_ms),
     };
-    memcpy(to->who.grant, from->who.grant, HF_GRANT_ID_SIZE);
     COPY_TEXT(key);
-    COPY_TEXT(who.session);
-    COPY_TEXT(who.class_name);
-    COPY_TEXT(who.host);
-    COPY_TEXT(who.program);
-    COPY_TEXT(who.note);
     return (unsigned)from->kind < HF_HOLD_KINDS &&
-           is_named((unsigned)from->who.mode, hf_mode_names) &&
+           copy_holder(&from->who, uid, &to->who) &&
            hf_result_is_valid(&from->result) && !hf_key_check(to->key, NULL);
 }
 
 static bool copy_run(const struct history_run *from, uid_t uid,
                      struct history_run *to)
 {
+    const struct hf_run *run = &from->run;
+    const struct hf_run_stamp *ended = &run->steps[HF_RUN_ENDED];
+
     *to = (struct history_run){
         .owner = uid,
-        .has_ended = sanitize_bool(&from->has_ended),
-        .is_end_unknown = sanitize_bool(&from->is_end_unknown),
-        .end = from->end,
-        .ended_ms = sanitize_ms(from->ended_ms),
+        .state = from->state,
+        .age_ms = sanitize_ms(from->age_ms),
+        .run.token = run->token & INT64_MAX,
+        .run.until_ms = run->ended_by ? sanitize_ms(run->until_ms) : INT64_MAX,
+        .run.ended_by = run->ended_by,
+        .run.result = run->result,
+        .run.steps[HF_RUN_ENDED] = {.epoch = ended->epoch,
+                                    .revision = ended->revision,
+                                    .time_ms = sanitize_ms(ended->time_ms)},
     };
-    return is_named(to->end, hf_event_names) &&
-           copy_info(&from->info, uid, &to->info);
+    COPY_TEXT(run.key);
+    if (!copy_holder(&run->who, uid, &to->run.who))
+        return false;
+    hf_run_derive(&to->run);
+    return (unsigned)to->state < HOLD_FREE &&
+           is_named(run->ended_by, hf_why_names) &&
+           hf_result_is_valid(&run->result) && !hf_key_check(to->run.key, NULL);
 }
 
 static bool copy_job(const struct hf_job_info *from, uid_t uid,
@@ -241,7 +268,8 @@ static const char *receive_runs(struct hf_sys *sys, int fd, uid_t uid,
     head->error[sizeof(head->error) - 1] = '\0';
     if (head->error[0])
         return head->error;
-    if (head->count > RUNS_MAX || head->job_count > RUNS_MAX)
+    if (head->count > RUNS_MAX || head->record_count > RUNS_MAX ||
+        head->job_count > RUNS_MAX)
         return "it has too many records";
     history->more = history->more || head->more;
     for (size_t i = 0; i < head->count; i++) {
@@ -249,6 +277,14 @@ static const char *receive_runs(struct hf_sys *sys, int fd, uid_t uid,
             !copy_run(&sent, uid, &run))
             return "its records are incomplete or not valid";
         history_add(history, &run);
+    }
+    for (size_t i = 0; i < head->record_count; i++) {
+        struct hf_hold_info sent_info, info;
+
+        if (!receive(sys, fd, until, &sent_info, sizeof(sent_info)) ||
+            !copy_info(&sent_info, uid, &info))
+            return "its records are incomplete or not valid";
+        history_add_record(history, &info, uid);
     }
     for (size_t i = 0; i < head->job_count; i++) {
         struct hf_job_info sent_job, job;
@@ -267,6 +303,7 @@ static void read_store_of_user(struct lockctl *ctl, uid_t uid,
     const char *why = "cannot create a process";
     char text[HF_ERROR_TEXT_MAX];
     size_t before = history->runs.count;
+    size_t records_before = history->records.count;
     size_t jobs_before = history->jobs.count;
     struct head head;
     int ends[2];
@@ -292,6 +329,7 @@ static void read_store_of_user(struct lockctl *ctl, uid_t uid,
     if (!why)
         return;
     history->runs.count = before;
+    history->records.count = records_before;
     history->jobs.count = jobs_before;
     history->lacks_store = true;
     hf_escape_cut(text, sizeof(text), why, strlen(why));

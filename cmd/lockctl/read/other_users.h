@@ -12,7 +12,7 @@
 #include "cmd/lockctl/read/history.h"
 
 /* A function that runs in the child. It reads the records for history->key from
- * the open store, and adds them to history->runs or history->jobs. */
+ * the open store, and adds them to the lists of `history`. */
 typedef enum hf_err others_read_fn(struct lockctl *ctl, struct history *history,
                                    struct hf_error *error);
 

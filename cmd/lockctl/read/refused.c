@@ -20,8 +20,8 @@
 static void add_count(struct history *to, size_t first,
                       const struct hf_hold_info *info)
 {
-    for (size_t i = first; i < to->runs.count; i++) {
-        struct hf_hold_info *sum = &to->runs.list[i].info;
+    for (size_t i = first; i < to->records.count; i++) {
+        struct hf_hold_info *sum = &to->records.list[i].info;
 
         if (strcmp(sum->key, info->key) != 0)
             continue;
@@ -30,7 +30,7 @@ static void add_count(struct history *to, size_t first,
             MAX(sum->who.since_wall_ms, info->who.since_wall_ms);
         return;
     }
-    history_add(to, &(struct history_run){.info = *info});
+    history_add_record(to, info, 0);
 }
 
 /*
@@ -62,12 +62,12 @@ static enum hf_err read_counts(struct lockctl *ctl,
 static enum hf_err read_store(struct lockctl *ctl, struct history *to,
                               struct hf_error *error)
 {
-    return read_counts(ctl, ctl->transport, to, to->runs.count, error);
+    return read_counts(ctl, ctl->transport, to, to->records.count, error);
 }
 
 static void read_arbiters(struct lockctl *ctl, struct history *to)
 {
-    size_t first = to->runs.count;
+    size_t first = to->records.count;
 
     for (size_t i = 0; i < hf_arbiters_count(ctl->transport); i++) {
         struct hf_transport *one = NULL;
@@ -112,11 +112,11 @@ const struct hf_hold_info *refused_find(const struct history *in,
 {
     static const struct hf_hold_info none;
 
-    for (size_t i = 0; i < in->runs.count; i++) {
-        const struct history_run *run = &in->runs.list[i];
+    for (size_t i = 0; i < in->records.count; i++) {
+        const struct history_record *record = &in->records.list[i];
 
-        if (run->owner == owner && strcmp(run->info.key, key) == 0)
-            return &run->info;
+        if (record->owner == owner && strcmp(record->info.key, key) == 0)
+            return &record->info;
     }
     return &none;
 }
@@ -124,5 +124,6 @@ const struct hf_hold_info *refused_find(const struct history *in,
 void refused_json(struct hf_json *json, const struct hf_hold_info *info)
 {
     hf_json_u64(json, "refused", info->refused);
-    history_time_json(json, "last_refused", info->who.since_wall_ms);
+    if (info->refused)
+        hf_json_i64(json, "last_refused_ms", info->who.since_wall_ms);
 }

@@ -14,7 +14,7 @@
 #include "cmd/lockctl/read/history.h"
 
 /*
- * Adds one entry to to->runs for each key that begins with to->key and for
+ * Adds one entry to to->records for each key that begins with to->key and for
  * which requests were refused. An entry has only the key, the owner, the count
  * in info.refused, and the time of the last refusal in info.who.since_wall_ms.
  * If an arbiter does not answer, a note says that the counts are incomplete.

@@ -2,6 +2,7 @@
 /* Prints a report as JSON. holdfast-reports(7) lists its members. */
 #include "cmd/lockctl/report/json.h"
 
+#include "api/fields.h"
 #include "cmd/lockctl/report/risk.h"
 #include "cmd/lockctl/report/text.h"
 
@@ -14,10 +15,7 @@ static void add_risks(struct hf_json *json, const struct report *report)
         int64_t days = report_days_left(report, class);
 
         hf_json_object(json, NULL);
-        hf_json_text(json, "class", class->name);
-        hf_json_text(json, "owner", class->waiver.owner);
-        hf_json_text(json, "expires", class->waiver.expires);
-        hf_json_text(json, "why", class->waiver.why);
+        hf_json_fields(json, hf_risk_fields, class);
         hf_json_i64(json, "days_left", days);
         hf_json_bool(json, "overdue", days < 0);
         hf_json_object_end(json);
@@ -66,7 +64,7 @@ static void add_keys(struct hf_json *json, const struct report_rows *rows)
         const struct report_row *row = &rows->list[i];
 
         hf_json_object(json, NULL);
-        hf_json_text(json, "key", row->first->info.key);
+        hf_json_text(json, "key", row->first->run.key);
         add_sum(json, &row->sum);
         add_job(json, "waiter", row->waiter);
         add_job(json, "holder", row->holder);
@@ -85,8 +83,8 @@ static void add_namespaces(struct hf_json *json, const struct report_rows *rows)
         hf_json_object(json, NULL);
         hf_json_text(json, "namespace", report_namespace(row).text);
         add_sum(json, &row->sum);
-        hf_json_text(json, "example", row->first->info.key);
-        add_job(json, "locked_by", &row->first->info.who);
+        hf_json_text(json, "example", row->first->run.key);
+        add_job(json, "locked_by", &row->first->run.who);
         hf_json_object_end(json);
     }
     hf_json_array_end(json);
@@ -98,11 +96,11 @@ void report_print_json(const struct report *report, struct hf_buf *to)
 
     hf_json_begin_line(&json, to);
     hf_json_text(&json, "source", report->store_name);
-    history_time_json(&json, "at", report->now_ms);
+    hf_json_i64(&json, "at_ms", report->now_ms);
     if (report->has[REPORT_RISK])
         add_risks(&json, report);
     if (report->has[REPORT_CONTENTION] || report->has[REPORT_PER_RECORD]) {
-        history_time_json(&json, "from", report->from_ms);
+        hf_json_i64(&json, "from_ms", report->from_ms);
         hf_json_bool(&json, "partial", report->is_partial);
         hf_json_object(&json, "total");
         add_sum(&json, &report->total);

@@ -21,25 +21,22 @@ struct times {
     int64_t ended;
 };
 
-static bool is_in_progress(const struct history_run *run)
+static int64_t queued_ms(const struct history_run *entry)
 {
-    return !run->has_ended && hold_is_valid(hold_state_of(&run->info));
-}
-
-static bool has_held(const struct history_run *run)
-{
-    return hf_is_hold(&run->info);
+    return entry->run.steps[HF_RUN_QUEUED].time_ms;
 }
 
 /* Returns when the run ended, or 0 if that is unknown. For a run that is still
  * in progress, returns the time of the report. The end is unknown for a waiter
  * that died, because the store knows only when the death was noticed. */
 static int64_t end_of(const struct report *report,
-                      const struct history_run *run)
+                      const struct history_run *entry)
 {
-    if (is_in_progress(run))
+    if (history_is_in_progress(entry))
         return report->now_ms;
-    return run->end == HF_EVENT_WAIT_ENDED ? 0 : run->ended_ms;
+    return !entry->run.token && entry->run.ended_by == HF_WHY_EXPIRED
+               ? 0
+               : history_ended_ms(&entry->run);
 }
 
 static int64_t clamp(int64_t ms, int64_t least, int64_t most)
@@ -50,17 +47,17 @@ static int64_t clamp(int64_t ms, int64_t least, int64_t most)
 /* Returns the times of a run. They are forced into ascending order and into the
  * report's period, because clocks and clients can be wrong. */
 static struct times times_of(const struct report *report,
-                             const struct history_run *run)
+                             const struct history_run *entry)
 {
     int64_t since =
-        clamp(run->info.who.since_wall_ms, report->from_ms, report->now_ms);
+        clamp(entry->run.who.since_wall_ms, report->from_ms, report->now_ms);
     struct times times = {since, since,
-                          clamp(end_of(report, run), since, report->now_ms)};
+                          clamp(end_of(report, entry), since, report->now_ms)};
 
-    if (!has_held(run))
+    if (!history_is_hold(&entry->run))
         times.granted = times.ended;
-    if (hf_is_hold(&run->info) && run->queued_ms > 0)
-        times.asked = clamp(run->queued_ms, report->from_ms, since);
+    if (history_is_hold(&entry->run) && queued_ms(entry) > 0)
+        times.asked = clamp(queued_ms(entry), report->from_ms, since);
     return times;
 }
 
@@ -71,18 +68,18 @@ static void choose_period(struct report *report)
     size_t kept = 0;
 
     for (size_t i = 0; i < runs->count; i++) {
-        const struct history_run *run = &runs->list[i];
+        const struct history_run *entry = &runs->list[i];
 
-        if (run->end == HF_EVENT_NOT_STARTED)
+        if (entry->run.ended_by == HF_WHY_NOT_STARTED)
             continue;
-        if (run->info.who.since_wall_ms < report->from_ms &&
-            end_of(report, run) < report->from_ms)
+        if (entry->run.who.since_wall_ms < report->from_ms &&
+            end_of(report, entry) < report->from_ms)
             continue;
-        first_ms = MIN(first_ms, times_of(report, run).asked);
-        if (run->queued_ms == HISTORY_FORGOTTEN &&
-            run->info.who.since_wall_ms < report->now_ms)
+        first_ms = MIN(first_ms, times_of(report, entry).asked);
+        if (entry->is_forgotten &&
+            entry->run.who.since_wall_ms < report->now_ms)
             report->is_partial = true;
-        runs->list[kept++] = *run;
+        runs->list[kept++] = *entry;
     }
     runs->count = kept;
     if (kept)
@@ -103,9 +100,9 @@ static int compare(int64_t a, int64_t b)
 static int by_namespace(const void *left, const void *right)
 {
     const struct history_run *a = left, *b = right;
-    size_t a_size = hf_key_namespace_size(a->info.key);
-    size_t b_size = hf_key_namespace_size(b->info.key);
-    int order = memcmp(a->info.key, b->info.key, MIN(a_size, b_size));
+    size_t a_size = hf_key_namespace_size(a->run.key);
+    size_t b_size = hf_key_namespace_size(b->run.key);
+    int order = memcmp(a->run.key, b->run.key, MIN(a_size, b_size));
 
     if (!order)
         order = compare((int64_t)a_size, (int64_t)b_size);
@@ -117,7 +114,7 @@ static int by_key(const void *left, const void *right)
     const struct history_run *a = left, *b = right;
     int order = by_namespace(a, b);
 
-    return order ? order : strcmp(a->info.key, b->info.key);
+    return order ? order : strcmp(a->run.key, b->run.key);
 }
 
 static int by_waiting(const void *left, const void *right)
@@ -158,31 +155,31 @@ static struct report_sum sum_of(const struct report *report,
     struct report_sum sum = {0};
 
     for (size_t i = 0; i < count; i++) {
-        const struct history_run *run = &runs[i];
-        struct times times = times_of(report, run);
+        const struct history_run *entry = &runs[i];
+        struct times times = times_of(report, entry);
 
-        sum.keys += i == 0 || by_key(run - 1, run) != 0;
+        sum.keys += i == 0 || by_key(entry - 1, entry) != 0;
         /*
          * A run costs the store one commit (a write) to begin and one to end.
          * Granting the key to a waiter costs no further commit, because the
          * grant is part of the previous holder's release.
          */
-        sum.commits += run->has_ended ? 2 : 1;
+        sum.commits += entry->run.ended_by ? 2 : 1;
         sum.held_ms =
             hf_add_saturated(sum.held_ms, times.ended - times.granted);
         sum.waited_ms =
             hf_add_saturated(sum.waited_ms, times.granted - times.asked);
         sum.longest_ms = MAX(sum.longest_ms, times.granted - times.asked);
-        if (has_held(run)) {
+        if (history_is_hold(&entry->run)) {
             sum.holds++;
-            sum.waits += run->queued_ms > 0 &&
-                         run->info.who.since_wall_ms >= report->from_ms;
+            sum.waits += queued_ms(entry) > 0 &&
+                         entry->run.who.since_wall_ms >= report->from_ms;
             continue;
         }
         sum.waits++;
-        sum.waiting += is_in_progress(run);
-        sum.gave_up += !is_in_progress(run);
-        sum.untimed += !end_of(report, run);
+        sum.waiting += history_is_in_progress(entry);
+        sum.gave_up += !history_is_in_progress(entry);
+        sum.untimed += !end_of(report, entry);
     }
     return sum;
 }
@@ -227,9 +224,9 @@ find_blocking_holder(const struct report *report,
         int64_t ms =
             MIN(hold.ended, wait.granted) - MAX(hold.granted, wait.asked);
 
-        if (&runs[i] != waiter && has_held(&runs[i]) && ms > most) {
+        if (&runs[i] != waiter && history_is_hold(&runs[i].run) && ms > most) {
             most = ms;
-            holder = &runs[i].info.who;
+            holder = &runs[i].run.who;
         }
     }
     return holder;
@@ -245,7 +242,7 @@ static void add_key(struct report *report, const struct history_run *runs,
 
         if (!one.waits || one.longest_ms < row.sum.longest_ms)
             continue;
-        row.waiter = &runs[i].info.who;
+        row.waiter = &runs[i].run.who;
         row.holder = find_blocking_holder(report, runs, count, &runs[i]);
         report->keys.list[report->keys.count++] = row;
         return;

@@ -52,7 +52,7 @@ const char *const report_titles[REPORT_PARTS] = {
 
 struct phrase report_namespace(const struct report_row *row)
 {
-    const char *key = row->first->info.key;
+    const char *key = row->first->run.key;
 
     return phrase_of("%.*s", (int)hf_key_namespace_size(key), key);
 }
@@ -201,7 +201,7 @@ static void add_key(struct table *table, const struct report_row *row)
 {
     bool is_timed = row->sum.waits > row->sum.untimed;
 
-    table_add(table, row->first->info.key);
+    table_add(table, row->first->run.key);
     table_add(table, is_timed ? report_span(row->sum.waited_ms).text : "-");
     table_add(table, is_timed ? report_span(row->sum.longest_ms).text : "-");
     table_addf(table, "%" PRId64, row->sum.waits);
@@ -222,8 +222,8 @@ static void add_namespace(struct table *table, const struct report *report,
     table_addf(table, "%" PRId64, row->sum.waits);
     table_addf(table, "%" PRId64, row->sum.commits);
     table_addf(table, "%" PRId64 "%%", percent(report, row->sum.commits));
-    table_add(table, row->first->info.key);
-    add_job(table, &row->first->info.who);
+    table_add(table, row->first->run.key);
+    add_job(table, &row->first->run.who);
 }
 
 void report_table(const struct report *report, enum report_part part,

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/duration.h"
-#include "client/hold_json.h"
+#include "base/utc.h"
 #include "cmd/lockrun/process/ending_signal.h"
 #include "cmd/lockrun/process/environment.h"
 
@@ -60,8 +60,8 @@ void hooks_busy(struct hooks *hooks, const struct hf_hold_info *holder,
         .reason = reason, .status = status, .holder = holder};
     struct hf_utc_text since = {""};
 
-    if (holder)
-        since = hf_hold_since(holder);
+    if (holder && holder->who.since_wall_ms)
+        since = hf_utc_print_ms(holder->who.since_wall_ms, 0);
     event.since = since.text;
     start_hook(hooks, HOOK_BUSY, hooks->options->on_busy, &words, &event);
 }

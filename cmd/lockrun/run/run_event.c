@@ -2,15 +2,11 @@
 /* Writes the --json events about a run; see run_event.h. */
 #include "cmd/lockrun/run/run_event.h"
 
-#include "client/hold_json.h"
+#include "api/fields.h"
 #include "cmd/lockrun/run/run.h"
 
-/* The name of the JSON object for each kind of holder. */
-static const char *const relations[] = {
-    [HF_HOLD] = "holder",
-    [HF_SHARE] = "holder",
-    [HF_WAITER] = "waiter",
-};
+static const struct hf_field earlier_fields[] = {
+    HF_JOB_START_FIELDS("earlier_", struct hf_job_start, ), HF_FIELD_END};
 
 void run_event(const struct run *run, enum event_kind kind)
 {
@@ -18,17 +14,6 @@ void run_event(const struct run *run, enum event_kind kind)
 
     if (event_begin(&event, run->say.events, kind))
         event_end(&event);
-}
-
-static void add_holder(struct hf_json *json, const struct hf_hold_info *info)
-{
-    hf_json_object(json, relations[info->kind]);
-    hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
-    if (hf_is_hold(info))
-        hf_hold_json_token(json, info->token);
-    hf_hold_json_who(json, info);
-    hf_hold_json_ids(json, info);
-    hf_json_object_end(json);
 }
 
 void run_event_busy(const struct run *run, enum event_kind kind,
@@ -46,11 +31,11 @@ void run_event_busy(const struct run *run, enum event_kind kind,
         hf_json_u64(&event.json, "waiting", busy->out.acquire.blockers.waiting);
     }
     if (busy->out.acquire.is_duplicate) {
-        hf_json_object(&event.json, "duplicate_of");
-        hf_hold_json_who(&event.json, holder);
-        hf_json_object_end(&event.json);
+        hf_json_bool(&event.json, "duplicate", true);
+        hf_json_fields(&event.json, earlier_fields, &busy->out.acquire.earlier);
     } else if (holder) {
-        add_holder(&event.json, holder);
+        hf_json_record(&event.json, hf_is_hold(holder) ? "holder" : "waiter",
+                       hf_hold_fields, holder);
     }
     event_end(&event);
 }
@@ -63,10 +48,10 @@ void run_event_granted(const struct run *run)
         return;
     hf_json_text(&event.json, "mode", hf_mode_names[run->options->mode]);
     hf_json_text(&event.json, "class", run->fsm.rules.name);
-    hf_hold_json_token(&event.json, hf_session_token(run->fsm.session));
+    hf_json_decimal(&event.json, "token", hf_session_token(run->fsm.session));
     hf_json_text(&event.json, "session", hf_session_id(run->fsm.session));
     hf_json_i64(
-        &event.json, "lease_ttl_ms",
+        &event.json, "ttl_ms",
         hf_duration_to_ms_up(hf_session_deadline(run->fsm.session)->ttl));
     event_end(&event);
 }

@@ -379,8 +379,7 @@ static json_int_t number_in(const json_t *object, const char *name)
 
 static uint64_t last_token_in(const json_t *job)
 {
-    const char *text = json_string_value(
-        json_object_get(json_object_get(job, "last"), "token"));
+    const char *text = json_string_value(json_object_get(job, "token"));
 
     return text ? strtoull(text, NULL, 10) : 0;
 }
@@ -388,9 +387,9 @@ static uint64_t last_token_in(const json_t *job)
 static void check_job(const char *key, const struct truth *truth,
                       const json_t *job)
 {
-    const json_t *last = json_object_get(job, "last");
+    bool has_last = number_in(job, "since_ms");
     const struct job_record *job_record = &truth->last;
-    bool is_running = json_is_true(json_object_get(job, "running"));
+    bool is_running = number_in(job, "running_started_ms");
 
     if (number_in(job, "runs") < truth->runs ||
         number_in(job, "failures") < truth->failures)
@@ -402,22 +401,22 @@ static void check_job(const char *key, const struct truth *truth,
         !checker_may_be_taken_since(job_record->line, truth->known_at))
         verdict_fail("jobs", "%s is shown as running, but nobody can have it",
                      key);
-    if (job_record->token && json_is_object(last) && !last_token_in(job) &&
+    if (job_record->token && has_last && !last_token_in(job) &&
         !job_record->line->abandoned_until && planned_harm() == HARMLESS)
         verdict_fail("jobs", "%s is shown as lost, but no lease was abandoned",
                      key);
     /* A run that was lost has no token in the job's record. */
     if (last_token_in(job) < job_record->token && !is_running &&
-        (!json_is_object(last) || last_token_in(job)))
+        (!has_last || last_token_in(job)))
         verdict_fail("jobs",
                      "the last run of %s, token %u:%" PRIu64 ", is left out",
                      key, hf_token_epoch(job_record->token),
                      hf_token_revision(job_record->token));
     if (job_record->token && last_token_in(job) == job_record->token &&
-        json_object_get(last, "status") &&
-        number_in(last, "status") != job_record->result.status)
+        json_object_get(job, "outcome") &&
+        number_in(job, "status") != job_record->result.status)
         verdict_fail("jobs", "the last run of %s did not exit with %lld", key,
-                     number_in(last, "status"));
+                     number_in(job, "status"));
 }
 
 /*
@@ -430,7 +429,7 @@ static bool must_raise_alarm(const struct truth *truth, const json_t *job)
 {
     return truth->last.has_failed && last_token_in(job) <= truth->last.token &&
            (truth->last.released_at != NEVER ||
-            !json_is_true(json_object_get(job, "running")));
+            !number_in(job, "running_started_ms"));
 }
 
 /* A listing cannot show such a success once a still later run is lost, because
