@@ -21,6 +21,7 @@ obj_libhf_net_a_DEPENDENCIES = $(obj_libhf_net_a_LIBADD)
 ARBITER_OBJS = $(call objects,$(addprefix arbiter/,\
 	*.c setup/*.c daemon/*.c config/*.c log/*.c),keys_main.c access.c persons.c)
 ARBITER_LIBS = obj/libhf_node.a obj/libhf_net.a src/audit/libhf_audit.a \
+	src/subprocess/libhf_subprocess.a \
 	src/client/libhf_client.a src/client/libhf_https_other.a \
 	src/service/libhf_service.a src/core/libhf_core.a \
 	$(HF_API_LIBS) src/store/libhf_sqlite.a src/store/libhf_etcd.a $(HF_STORE_LIBS)

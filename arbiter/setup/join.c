@@ -24,7 +24,6 @@
 #include "arbiter/setup/bootstrap.h"
 #include "arbiter/setup/connect.h"
 #include "arbiter/setup/members.h"
-#include "arbiter/setup/program.h"
 #include "base/file.h"
 #include "client/call.h"
 #include "service/classes.h"
@@ -119,7 +118,7 @@ struct join {
     bool has_old_data;
     bool is_sealed; /* what the arbiter has said after its start */
     struct members members;
-    struct hf_buf output; /* the output of the last program that was run */
+    struct child child; /* the last program that was run */
 };
 
 /* ---- other programs ------------------------------------------------------ */
@@ -134,11 +133,11 @@ static enum hf_err find_etcd(struct join *join, struct hf_error *error)
         "etcd=$(command -v etcd); cd \"${etcd%/*}\"; pwd";
     const char *version;
 
-    if (!program_run(&join->output, ARGV("sh", "-ec", script), error))
-        (void)snprintf(join->etcd_folder, PATH_MAX, "%s", join->output.data);
-    version = program_run(&join->output, ARGV("etcd", "--version"), error)
+    if (!child_run(&join->child, CHILD_ARGV("sh", "-ec", script), error))
+        (void)snprintf(join->etcd_folder, PATH_MAX, "%s", join->child.text);
+    version = child_run(&join->child, CHILD_ARGV("etcd", "--version"), error)
                   ? NULL
-                  : strstr(join->output.data, "etcd Version: ");
+                  : strstr(join->child.text, "etcd Version: ");
     if (version)
         version += strlen("etcd Version: ");
     if (version && !hf_etcd_is_safe_version(version))
@@ -176,10 +175,10 @@ static enum hf_err find_installed(struct join *join, struct hf_error *error)
         if (!join->uids[i])
             return hf_error_set(error, HF_ERR_CONFIG, "there is no user %s; %s",
                                 users[i], remedy);
-    if (program_run(&join->output,
-                    ARGV("systemctl", "cat", "holdfast-etcd",
-                         "holdfast-arbiter", "holdfast-snapshot.timer"),
-                    error))
+    if (child_run(&join->child,
+                  CHILD_ARGV("systemctl", "cat", "holdfast-etcd",
+                             "holdfast-arbiter", "holdfast-snapshot.timer"),
+                  error))
         return hf_error_set(error, HF_ERR_CONFIG, "%s; %s", error->text,
                             remedy);
     return HF_ERR_OK;
@@ -376,8 +375,9 @@ static bool is_this_machine(struct join *join, const char *name)
      * space. */
     bool is_bound =
         fd >= 0 &&
-        !program_run(&join->output, ARGV("getent", "ahostsv4", name), &error) &&
-        inet_aton(join->output.data, &address.sin_addr) &&
+        !child_run(&join->child, CHILD_ARGV("getent", "ahostsv4", name),
+                   &error) &&
+        inet_aton(join->child.text, &address.sin_addr) &&
         !bind(fd, (struct sockaddr *)&address, sizeof(address));
 
     if (fd >= 0)
@@ -399,14 +399,15 @@ static bool is_this_machine(struct join *join, const char *name)
 static enum hf_err check_no_server_answers(struct join *join,
                                            struct hf_error *error)
 {
-    if (!strstr(join->members.output.data, "Error: context deadline exceeded"))
+    if (!strstr(join->members.list.child.messages,
+                "Error: context deadline exceeded"))
         return hf_error_wrap(error, "cannot tell whether the cluster exists, "
                                     "so nothing was changed");
     for (size_t i = 0; i < join->plan.server_count; i++) {
         const char *server = join->plan.servers[i];
-        enum hf_err err = members_etcdctl(
-            &join->members, server, ARGV("etcdctl", "member", "list"), error);
-        const char *tls = strstr(join->members.output.data, "tls: ");
+        enum hf_err err = members_etcdctl(&join->members, server,
+                                          CHILD_ARGV("member", "list"), error);
+        const char *tls = strstr(join->members.child.messages, "tls: ");
 
         if (err == HF_ERR_NOMEM)
             return err;
@@ -473,7 +474,7 @@ static enum hf_err check_cluster(struct join *join, struct hf_error *error)
 {
     const char *name = join->plan.server;
     enum hf_err err = list_members(join, error);
-    const struct member *own = members_find(&join->members, name);
+    const struct etcdctl_member *own = members_find(&join->members, name);
 
     /* Look for the data only after etcdctl has run, because a local etcd may
      * have been starting meanwhile. */
@@ -570,8 +571,8 @@ static void add_present_members(const struct join *join, struct hf_buf *to)
 
     (void)hf_buf_printf(to, "ETCD_INITIAL_CLUSTER=%s=https://%s:2380", own,
                         own);
-    for (size_t i = 0; i < join->members.count; i++) {
-        const char *name = join->members.at[i].name;
+    for (size_t i = 0; i < join->members.list.count; i++) {
+        const char *name = join->members.list.at[i].host;
 
         if (strcmp(name, own) != 0)
             (void)hf_buf_printf(to, ",%s=https://%s:2380", name, name);
@@ -610,8 +611,8 @@ static enum hf_err move_old_data(struct join *join, struct hf_error *error)
 
     (void)snprintf(path, sizeof(path), ETCD_DATA "/removed-%lld",
                    (long long)time(NULL));
-    if (program_run(&join->output, ARGV("systemctl", "stop", "holdfast-etcd"),
-                    error))
+    if (child_run(&join->child,
+                  CHILD_ARGV("systemctl", "stop", "holdfast-etcd"), error))
         return error->code;
     if (rename(ETCD_DATA "/member", path) != 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
@@ -626,8 +627,8 @@ static enum hf_err reset_servers(struct join *join, struct hf_error *error)
     static const struct arbiter_options options = {.etcd_state = STATE};
     int errnum;
 
-    if (program_run(&join->output,
-                    ARGV("systemctl", "stop", "holdfast-arbiter"), error))
+    if (child_run(&join->child,
+                  CHILD_ARGV("systemctl", "stop", "holdfast-arbiter"), error))
         return error->code;
     errnum = act_as(join, ARBITER);
     if (!errnum)
@@ -654,7 +655,7 @@ static enum hf_err try_adding(void *context, struct hf_error *error)
     (void)snprintf(option, sizeof(option), "--peer-urls=https://%s:2380", name);
     return members_etcdctl(
         &join->members, NULL,
-        ARGV("etcdctl", "member", "add", name, "--learner", option), error);
+        CHILD_ARGV("member", "add", name, "--learner", option), error);
 }
 
 /* Succeed if the local etcd votes and answers. etcd refuses to promote a
@@ -663,7 +664,7 @@ static enum hf_err try_promoting(void *context, struct hf_error *error)
 {
     struct join *join = context;
     struct members *members = &join->members;
-    const struct member *own;
+    const struct etcdctl_member *own;
 
     if (members_list(members, error))
         return error->code;
@@ -671,16 +672,16 @@ static enum hf_err try_promoting(void *context, struct hf_error *error)
     if (!own)
         return hf_error_set(error, HF_ERR_CONFIG, "it was removed meanwhile");
     if (own->has_started && own->is_learner &&
-        members_etcdctl(members, NULL,
-                        ARGV("etcdctl", "member", "promote", own->id), error))
+        members_etcdctl(members, NULL, CHILD_ARGV("member", "promote", own->id),
+                        error))
         return error->code;
-    if (own->has_started && members_answers(members, own->name))
+    if (own->has_started && members_answers(members, own->host))
         return HF_ERR_OK;
     return hf_error_set(
         error, HF_ERR_UNAVAILABLE,
         "see journalctl -u holdfast-etcd, and check that all servers "
         "reach %s at the ports 2379 and 2380",
-        own->name);
+        own->host);
 }
 
 static enum hf_err ask_arbiter(void *context, struct hf_error *error)
@@ -713,8 +714,9 @@ static void take_first_snapshot(struct join *join)
 {
     struct hf_error ignored;
 
-    if (program_run(&join->output,
-                    ARGV("systemctl", "start", "holdfast-snapshot"), &ignored))
+    if (child_run(&join->child,
+                  CHILD_ARGV("systemctl", "start", "holdfast-snapshot"),
+                  &ignored))
         printf("The first snapshot or backup has failed; see journalctl -u "
                "holdfast-snapshot.\n");
 }
@@ -730,10 +732,10 @@ static enum hf_err apply_changes(struct join *join, struct hf_error *error)
                        error)))
         return error->code;
     /* The arbiter starts before the promotion, which sends the hosts to it. */
-    if (program_run(&join->output,
-                    ARGV("systemctl", "enable", "--now", "holdfast-etcd",
-                         "holdfast-arbiter", "holdfast-snapshot.timer"),
-                    error))
+    if (child_run(&join->child,
+                  CHILD_ARGV("systemctl", "enable", "--now", "holdfast-etcd",
+                             "holdfast-arbiter", "holdfast-snapshot.timer"),
+                  error))
         return error->code;
     if (!join->is_running)
         return HF_ERR_OK;
@@ -778,8 +780,9 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
      * running on it. That arbiter would keep granting locks from its old store,
      * in parallel with the new cluster. */
     if (!join->exists[ARBITER_YAML] &&
-        !program_run(&join->output,
-                     ARGV("systemctl", "is-active", "holdfast-arbiter"), error))
+        !child_run(&join->child,
+                   CHILD_ARGV("systemctl", "is-active", "holdfast-arbiter"),
+                   error))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "an arbiter is running here, so nothing was "
                             "changed; let its jobs end, and stop it");
@@ -808,7 +811,6 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
     const char *would = is_dry_run ? "would " : "";
     enum hf_err err;
 
-    hf_buf_init(&join.output, TEXT_MAX);
     for (size_t i = 0; i < FILES; i++)
         hf_buf_init(&join.texts[i], TEXT_MAX);
     err = check_and_plan(&join, path, error);
@@ -834,7 +836,6 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
         print_outcome(&join);
     for (size_t i = 0; i < FILES; i++)
         hf_tls_pem_clear(&join.texts[i]);
-    hf_buf_clear(&join.output);
     members_close(&join.members);
     hf_yaml_clear(&join.plan.yaml);
     return err;

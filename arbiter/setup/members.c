@@ -6,33 +6,28 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "arbiter/config/servers.h"
 #include "arbiter/net/tls_ca.h"
 #include "arbiter/setup/bootstrap.h"
-#include "arbiter/setup/program.h"
 #include "base/file.h"
 #include "base/sys.h"
 #include "base/words.h"
 
 enum { TEXT_MAX = 65536, LOCK_WAIT_MS = 120000 };
 
-/* Put `pem` into a memfd that stays open, and its path into `variable`. */
-static bool pass_pem(const char *variable, const struct hf_buf *pem)
+/* Put `pem` into a memfd that stays open, and its path into `path`. */
+static bool pass_pem(const struct hf_buf *pem, char path[MEMBERS_PATH_SIZE])
 {
     int fd = memfd_create("pem", 0);
-    char path[64];
 
-    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    return fd >= 0 && !hf_write_all(fd, pem->data, pem->size) &&
-           !setenv(variable, path, 1);
+    (void)snprintf(path, MEMBERS_PATH_SIZE, "/proc/self/fd/%d", fd);
+    return fd >= 0 && !hf_write_all(fd, pem->data, pem->size);
 }
 
 enum hf_err members_open(struct members *members, const char *authority,
@@ -44,11 +39,12 @@ enum hf_err members_open(struct members *members, const char *authority,
 
     hf_buf_init(&members->servers, ARBITER_LIST_MAX);
     hf_buf_init(&members->split_off, ARBITER_LIST_MAX);
-    hf_buf_init(&members->output, TEXT_MAX);
+    hf_buf_init(&members->urls, TEXT_MAX);
+    members->etcdctl = (struct etcdctl){.ca = members->ca,
+                                        .certificate = members->client,
+                                        .key = members->client};
     if (!err &&
-        (!pass_pem("ETCDCTL_CACERT", &ca) ||
-         !pass_pem("ETCDCTL_CERT", &client) ||
-         !pass_pem("ETCDCTL_KEY", &client) || unsetenv("ETCDCTL_WRITE_OUT")))
+        (!pass_pem(&ca, members->ca) || !pass_pem(&client, members->client)))
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     hf_tls_pem_clear(&ca);
     hf_tls_pem_clear(&client);
@@ -65,18 +61,18 @@ void members_close(struct members *members)
     }
     hf_buf_clear(&members->servers);
     hf_buf_clear(&members->split_off);
-    hf_buf_clear(&members->output);
+    hf_buf_clear(&members->urls);
 }
 
 /* Copy the first name of a list with commas to `to`, and move *list past it.
  * Returns false at the end of the list. */
-static bool next_name(const char **list, char to[MEMBER_NAME_SIZE])
+static bool next_name(const char **list, char to[ETCDCTL_HOST_SIZE])
 {
     size_t size = *list ? strcspn(*list, ",") : 0;
 
     if (!size)
         return false;
-    snprintf(to, MEMBER_NAME_SIZE, "%.*s", (int)size, *list);
+    snprintf(to, ETCDCTL_HOST_SIZE, "%.*s", (int)size, *list);
     *list += size + ((*list)[size] == ',');
     return true;
 }
@@ -87,72 +83,45 @@ bool members_is_split_off(const struct members *members, const char *name)
            hf_word_index(members->split_off.data, ",", name) >= 0;
 }
 
-static enum hf_err choose_endpoints(const struct members *members,
-                                    const char *server, struct hf_error *error)
+static enum hf_err choose_endpoints(struct members *members, const char *server,
+                                    struct hf_error *error)
 {
     const char *names = server ? server : members->servers.data;
-    struct hf_buf urls = HF_BUF_INIT(TEXT_MAX);
-    char name[MEMBER_NAME_SIZE];
-    bool is_set;
+    struct hf_buf *urls = &members->urls;
+    char name[ETCDCTL_HOST_SIZE];
 
+    hf_buf_reset(urls);
     while (next_name(&names, name)) {
         if (!members_is_split_off(members, name))
-            (void)hf_buf_printf(&urls, "%shttps://%s:2379",
-                                urls.size ? "," : "", name);
+            (void)hf_buf_printf(urls, "%shttps://%s:2379",
+                                urls->size ? "," : "", name);
     }
-    if (!urls.size && members->split_off.size)
+    if (!urls->size && members->split_off.size)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "etcd on %s is a cluster of its own",
                             members->split_off.data);
-    is_set = urls.size && !setenv("ETCDCTL_ENDPOINTS", urls.data, 1) &&
-             !setenv("ETCDCTL_COMMAND_TIMEOUT", server ? "2s" : "10s", 1);
-    hf_buf_clear(&urls);
-    return is_set ? HF_ERR_OK
-                  : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    members->etcdctl.endpoints = urls->data;
+    members->etcdctl.timeout = server ? "2s" : "10s";
+    return urls->size ? HF_ERR_OK
+                      : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
 }
 
 enum hf_err members_etcdctl(struct members *members, const char *server,
-                            const char *const *argv, struct hf_error *error)
+                            const char *const *words, struct hf_error *error)
 {
     if (choose_endpoints(members, server, error))
         return error->code;
-    return program_run(&members->output, argv, error);
+    return etcdctl_run(&members->etcdctl, &members->child, words, error);
 }
 
-/* Read a line "ID, STATUS, NAME, PEER, CLIENT, LEARNER". Returns false for any
- * other line, such as a warning of etcdctl. */
-static bool read_member(const char *line, struct member *to)
-{
-    const char *peer = strstr(line, "://");
-    const char *client = peer ? strchr(peer, ',') : NULL;
-    size_t id_size = strspn(line, "0123456789abcdef");
-
-    if (!client || !id_size || line[id_size] != ',')
-        return false;
-    peer += strlen("://");
-    snprintf(to->id, sizeof(to->id), "%.*s", (int)id_size, line);
-    snprintf(to->name, sizeof(to->name), "%.*s", (int)strcspn(peer, ":"), peer);
-    to->has_started = strstr(client, "://") != NULL;
-    to->is_learner = strcmp(strrchr(line, ','), ", true") == 0;
-    return true;
-}
-
-/* Fill in `at` and `count`. `server` is as for members_etcdctl. */
+/* Fill in `list`. `server` is as for members_etcdctl. */
 static enum hf_err read_members(struct members *members, const char *server,
                                 struct hf_error *error)
 {
-    members->count = 0;
-    if (members_etcdctl(members, server, ARGV("etcdctl", "member", "list"),
-                        error))
+    members->list.count = 0;
+    if (choose_endpoints(members, server, error))
         return error->code;
-    for (char *rest = members->output.data;
-         rest && members->count < MEMBERS_MAX;)
-        members->count +=
-            read_member(strsep(&rest, "\n"), &members->at[members->count]);
-    if (!members->count)
-        return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                            "etcdctl lists no members");
-    return HF_ERR_OK;
+    return etcdctl_list(&members->etcdctl, &members->list, error);
 }
 
 enum hf_err members_find_split_brain(struct members *members,
@@ -160,12 +129,12 @@ enum hf_err members_find_split_brain(struct members *members,
 {
     const char *names = members->servers.data;
     struct hf_buf *split_off = &members->split_off;
-    char name[MEMBER_NAME_SIZE];
+    char name[ETCDCTL_HOST_SIZE];
 
     if (!names || !strchr(names, ','))
         return HF_ERR_OK;
     while (next_name(&names, name)) {
-        if (!read_members(members, name, error) && members->count == 1)
+        if (!read_members(members, name, error) && members->list.count == 1)
             (void)hf_buf_printf(split_off, "%s%s", split_off->size ? "," : "",
                                 name);
     }
@@ -181,20 +150,20 @@ enum hf_err members_list(struct members *members, struct hf_error *error)
     if (read_members(members, NULL, error))
         return error->code;
     hf_buf_reset(servers);
-    for (size_t i = 0; i < members->count; i++) {
-        if (!members->at[i].is_learner)
+    for (size_t i = 0; i < members->list.count; i++) {
+        if (!members->list.at[i].is_learner)
             (void)hf_buf_printf(servers, "%s%s", servers->size ? "," : "",
-                                members->at[i].name);
+                                members->list.at[i].host);
     }
     return HF_ERR_OK;
 }
 
-const struct member *members_find(const struct members *members,
-                                  const char *name)
+const struct etcdctl_member *members_find(const struct members *members,
+                                          const char *name)
 {
-    for (size_t i = 0; i < members->count; i++) {
-        if (strcasecmp(members->at[i].name, name) == 0)
-            return &members->at[i];
+    for (size_t i = 0; i < members->list.count; i++) {
+        if (strcasecmp(members->list.at[i].host, name) == 0)
+            return &members->list.at[i];
     }
     return NULL;
 }
@@ -205,7 +174,7 @@ bool members_answers(struct members *members, const char *name)
 
     /* Several attempts outlast an election. */
     for (int i = 0; i < 3; i++) {
-        if (!members_etcdctl(members, name, ARGV("etcdctl", "get", "health"),
+        if (!members_etcdctl(members, name, CHILD_ARGV("get", "health"),
                              &ignored))
             return true;
     }
@@ -214,10 +183,10 @@ bool members_answers(struct members *members, const char *name)
 
 enum hf_err members_check_room(struct members *members, struct hf_error *error)
 {
-    for (size_t i = 0; i < members->count; i++) {
-        const char *name = members->at[i].name;
+    for (size_t i = 0; i < members->list.count; i++) {
+        const char *name = members->list.at[i].host;
 
-        if (members->at[i].is_learner)
+        if (members->list.at[i].is_learner)
             return hf_error_set(
                 error, HF_ERR_CONFIG,
                 "%s has not finished joining, so nothing was changed; "
@@ -231,7 +200,7 @@ enum hf_err members_check_room(struct members *members, struct hf_error *error)
                 "or run: arbiter remove %s",
                 name, name);
     }
-    if (members->count >= ARBITER_SERVERS_MAX)
+    if (members->list.count >= ARBITER_SERVERS_MAX)
         return hf_error_set(
             error, HF_ERR_CONFIG,
             "a cluster has at most %d servers; first run: arbiter remove NAME",
@@ -241,20 +210,10 @@ enum hf_err members_check_room(struct members *members, struct hf_error *error)
 
 /* "etcdctl lock" prints a line when it has the lock, and releases the lock at
  * SIGTERM. Holdfast's own locks would not do, since a store may be sealed. */
-static _Noreturn void exec_locker(pid_t parent, int output)
-{
-    int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
-
-    if (!prctl(PR_SET_PDEATHSIG, SIGKILL) && getppid() == parent && null >= 0 &&
-        dup2(output, STDOUT_FILENO) >= 0 && dup2(null, STDERR_FILENO) >= 0)
-        execlp("etcdctl", "etcdctl", "lock", "holdfast-members", (char *)NULL);
-    _exit(127);
-}
-
 enum hf_err members_lock(struct members *members, struct hf_error *error)
 {
     struct pollfd output = {.events = POLLIN};
-    pid_t parent = getpid();
+    struct child child = {.in = 0};
     int ends[2];
 
     if (choose_endpoints(members, NULL, error))
@@ -262,9 +221,11 @@ enum hf_err members_lock(struct members *members, struct hf_error *error)
     if (pipe2(ends, O_CLOEXEC) != 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot create a pipe");
-    members->locker = fork();
-    if (members->locker == 0)
-        exec_locker(parent, ends[1]);
+    child.out = ends[1];
+    child.log = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    members->locker = etcdctl_start(&members->etcdctl, &child,
+                                    CHILD_ARGV("lock", "holdfast-members"));
+    (void)close(child.log);
     (void)close(ends[1]);
     /* This end stays open, so that etcdctl gets no SIGPIPE. */
     output.fd = ends[0];

@@ -1,35 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads and changes the members of etcd with etcdctl, for the commands "add",
- * "join" and "remove". A process can have only one struct members, because
- * etcdctl gets its settings from the environment. All functions block. Unless
- * noted, their errors are UNAVAILABLE and NOMEM.
+ * "join" and "remove". A server's name is the host in its peer URL. All
+ * functions block. Unless noted, their errors are those of etcdctl_run, and
+ * NOMEM.
  */
 #ifndef ARBITER_SETUP_MEMBERS_H
 #define ARBITER_SETUP_MEMBERS_H
 
-#include <stdbool.h>
-#include <sys/types.h>
+#include "subprocess/etcdctl.h"
 
-#include "base/buf.h"
+enum { MEMBERS_PATH_SIZE = 32 };
 
-enum { MEMBERS_MAX = 16, MEMBER_NAME_SIZE = 64 };
-
-struct member {
-    char id[17];                 /* in hexadecimal */
-    char name[MEMBER_NAME_SIZE]; /* the host in its peer URL */
-    bool has_started;
-    bool is_learner; /* it copies the data, but does not vote yet */
-};
-
-/* Initialize this struct with zeros. */
+/* Initialize this struct with zeros, and do not move it. */
 struct members {
-    struct member at[MEMBERS_MAX]; /* from the last members_list */
-    size_t count;
+    struct etcdctl_members list; /* from the last members_list */
     struct hf_buf servers; /* the names of those to ask, separated by commas */
     struct hf_buf split_off; /* likewise, from members_find_split_brain */
-    struct hf_buf output;    /* of the last etcdctl */
-    pid_t locker;            /* the process of members_lock, or 0 */
+    struct hf_buf urls;      /* the endpoints of `etcdctl` */
+    char ca[MEMBERS_PATH_SIZE];
+    char client[MEMBERS_PATH_SIZE];
+    struct etcdctl etcdctl;
+    struct child child; /* of the last members_etcdctl */
+    pid_t locker;       /* the process of members_lock, or 0 */
 };
 
 /* Prepare to use etcd with a certificate from `authority`, which is etcd's CA
@@ -40,10 +33,10 @@ enum hf_err members_open(struct members *members, const char *authority,
 /* Release the lock, if it is held, and free the buffers. */
 void members_close(struct members *members);
 
-/* Run `argv`, which begins with "etcdctl". If `server` is NULL, it may use any
+/* Run etcdctl with `words`. If `server` is NULL, it may use any
  * server; otherwise it uses only that one, with a short timeout. */
 enum hf_err members_etcdctl(struct members *members, const char *server,
-                            const char *const *argv, struct hf_error *error);
+                            const char *const *words, struct hf_error *error);
 /* Read the list of members, and ask its voting members from now on. */
 enum hf_err members_list(struct members *members, struct hf_error *error);
 /* Find those of `servers` whose etcd is a cluster of its own. They are not
@@ -54,8 +47,8 @@ enum hf_err members_find_split_brain(struct members *members,
 /* Has members_find_split_brain found this server? */
 bool members_is_split_off(const struct members *members, const char *name);
 /* Return the member `name`, in any case of letters, or NULL. */
-const struct member *members_find(const struct members *members,
-                                  const char *name);
+const struct etcdctl_member *members_find(const struct members *members,
+                                          const char *name);
 /* Does this server's etcd answer, and is it in contact with a majority? */
 bool members_answers(struct members *members, const char *name);
 /* Check that one more member can be added: there is room, no other server is

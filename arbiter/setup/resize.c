@@ -14,7 +14,6 @@
 #include "arbiter/setup/bootstrap.h"
 #include "arbiter/setup/inherit.h"
 #include "arbiter/setup/members.h"
-#include "arbiter/setup/program.h"
 #include "base/file.h"
 
 enum { WAIT_S = 60 };
@@ -91,10 +90,10 @@ static enum hf_err plan_servers(struct resize *resize,
                                 struct hf_error *error)
 {
     struct members *members = &resize->members;
-    const struct member *known = members_find(members, resize->name);
+    const struct etcdctl_member *known = members_find(members, resize->name);
 
-    for (size_t i = 0; i < members->count; i++) {
-        const char *name = members->at[i].name;
+    for (size_t i = 0; i < members->list.count; i++) {
+        const char *name = members->list.at[i].host;
 
         /* The new server would ask it for the members, and could join it. */
         if (members_is_split_off(members, name))
@@ -109,9 +108,10 @@ static enum hf_err plan_servers(struct resize *resize,
     plan->server = known ? known->name : resize->name;
     plan->servers[plan->server_count++] = plan->server;
     for (size_t i = 0;
-         i < members->count && plan->server_count < ARBITER_SERVERS_MAX; i++) {
-        if (&members->at[i] != known && !members->at[i].is_learner)
-            plan->servers[plan->server_count++] = members->at[i].name;
+         i < members->list.count && plan->server_count < ARBITER_SERVERS_MAX;
+         i++) {
+        if (&members->list.at[i] != known && !members->list.at[i].is_learner)
+            plan->servers[plan->server_count++] = members->list.at[i].host;
     }
     return arbiter_join_file_check(plan, error);
 }
@@ -121,8 +121,10 @@ static enum hf_err plan_servers(struct resize *resize,
 static enum hf_err check_name_resolves(struct resize *resize,
                                        struct hf_error *error)
 {
-    if (!program_run(&resize->members.output,
-                     ARGV("getent", "ahosts", "--", resize->name), error))
+    struct child child = {.in = 0};
+
+    if (!child_run(&child, CHILD_ARGV("getent", "ahosts", "--", resize->name),
+                   error))
         return HF_ERR_OK;
     return hf_error_set(error, HF_ERR_CONFIG,
                         "cannot look up %s, so nothing was changed; use a name "
@@ -188,22 +190,22 @@ enum hf_err arbiter_add(const struct arbiter_options *options, const char *name,
 static enum hf_err check_majority(struct resize *resize, struct hf_error *error)
 {
     struct members *members = &resize->members;
-    const struct member *leaving = members_find(members, resize->name);
+    const struct etcdctl_member *leaving = members_find(members, resize->name);
     const char *silent = "";
     size_t voters = 0;
     size_t answering = 0;
 
     if (!leaving || leaving->is_learner)
         return HF_ERR_OK;
-    for (const struct member *at = members->at;
-         at < members->at + members->count; at++) {
+    for (const struct etcdctl_member *at = members->list.at;
+         at < members->list.at + members->list.count; at++) {
         if (at == leaving || at->is_learner)
             continue;
         voters++;
-        if (members_answers(members, at->name))
+        if (members_answers(members, at->host))
             answering++;
         else
-            silent = at->name;
+            silent = at->host;
     }
     /* The arbiters take the loss of half of the members for a loss of data. */
     if (voters < 2)
@@ -237,16 +239,15 @@ static enum hf_err check_recorded(void *context, struct hf_error *error)
 
     snprintf(text, sizeof(text), "%sstore", prefix ? prefix : "/holdfast/");
     if (members_list(members, error) ||
-        members_etcdctl(members, NULL, ARGV("etcdctl", "get", "--", text),
-                        error))
+        members_etcdctl(members, NULL, CHILD_ARGV("get", "--", text), error))
         return error->code;
-    for (const char *at = members->output.data; (at = strstr(at, entry)); at++)
+    for (const char *at = members->child.text; (at = strstr(at, entry)); at++)
         recorded++;
-    for (size_t i = 0; i < members->count; i++) {
+    for (size_t i = 0; i < members->list.count; i++) {
         snprintf(text, sizeof(text), "%s%llu\"", entry,
-                 strtoull(members->at[i].id, NULL, 16));
-        voters += !members->at[i].is_learner;
-        common += strstr(members->output.data, text) != NULL;
+                 strtoull(members->list.at[i].id, NULL, 16));
+        voters += !members->list.at[i].is_learner;
+        common += strstr(members->child.text, text) != NULL;
     }
     if (recorded == voters && common == voters)
         return HF_ERR_OK;
@@ -259,7 +260,7 @@ static enum hf_err check_recorded(void *context, struct hf_error *error)
 static enum hf_err try_removal(void *context, struct hf_error *error)
 {
     struct resize *resize = context;
-    const struct member *leaving;
+    const struct etcdctl_member *leaving;
 
     if (members_list(&resize->members, error))
         return error->code;
@@ -267,8 +268,7 @@ static enum hf_err try_removal(void *context, struct hf_error *error)
     if (!leaving)
         return HF_ERR_OK;
     return members_etcdctl(&resize->members, NULL,
-                           ARGV("etcdctl", "member", "remove", leaving->id),
-                           error);
+                           CHILD_ARGV("member", "remove", leaving->id), error);
 }
 
 static enum hf_err remove_member(struct resize *resize, struct hf_error *error)

@@ -39,18 +39,27 @@ static pid_t fork_and_exec(const struct child *child, const char *const *argv,
 {
     char *const *words = (char *const *)(uintptr_t)argv;
     pid_t parent = getpid();
-    pid_t pid = fork();
+    pid_t pid;
     int in;
 
+    /* Show the caller's progress before the program makes the user wait. */
+    (void)fflush(stdout);
+    pid = fork();
     if (pid != 0)
         return pid;
     in = child->in ? child->in : open("/dev/null", O_RDONLY | O_CLOEXEC);
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent || in < 0 ||
-        lseek(in, 0, SEEK_SET) < 0 || dup2(in, STDIN_FILENO) < 0 ||
-        dup2(out, STDOUT_FILENO) < 0 || dup2(log, STDERR_FILENO) < 0)
+    /* Go on if the kernel refuses this, so that a trial job can report it. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != parent || in < 0 || lseek(in, 0, SEEK_SET) < 0 ||
+        dup2(in, STDIN_FILENO) < 0 || dup2(out, STDOUT_FILENO) < 0 ||
+        dup2(log, STDERR_FILENO) < 0)
         _exit(126);
     if (child->is_isolated)
         isolate_environment();
+    for (const char *const *at = child->variables; at && *at; at += 2) {
+        if (setenv(at[0], at[1], 1))
+            _exit(126);
+    }
     if (child->is_ours)
         hf_exec_tool(argv);
     else
@@ -62,7 +71,8 @@ static pid_t fork_and_exec(const struct child *child, const char *const *argv,
 
 pid_t child_start(const struct child *child, const char *const *argv)
 {
-    return fork_and_exec(child, argv, child->out, child->out);
+    return fork_and_exec(child, argv, child->out,
+                         child->log ? child->log : child->out);
 }
 
 /* Reads the result of child_call's process from the pipe `fd`. */
@@ -173,13 +183,19 @@ static void read_text(int fd, off_t from, char *to, size_t room)
     to[size > 0 ? size : 0] = '\0';
 }
 
+static void read_end(int fd, char *to, size_t room)
+{
+    off_t from = lseek(fd, 0, SEEK_END) - (off_t)room + 1;
+
+    read_text(fd, from > 0 ? from : 0, to, room);
+}
+
 enum hf_err child_explain(const char *name, int log, struct hf_error *error)
 {
     char text[4096];
-    off_t from = lseek(log, 0, SEEK_END) - (off_t)sizeof(text) + 1;
     const char *line;
 
-    read_text(log, from > 0 ? from : 0, text, sizeof(text));
+    read_end(log, text, sizeof(text));
     line = strrchr(text, '\n');
     line = line ? line + 1 : text;
     return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s: %.500s", name,
@@ -210,7 +226,7 @@ enum hf_err child_run(struct child *child, const char *const *argv,
     pid_t pid = -1;
 
     child->status = -1;
-    child->text[0] = '\0';
+    child->text[0] = child->messages[0] = '\0';
     if (out >= 0 && log >= 0)
         pid = fork_and_exec(child, argv, child->out ? child->out : out, log);
     if (pid < 0) {
@@ -219,6 +235,7 @@ enum hf_err child_run(struct child *child, const char *const *argv,
     } else {
         child->status = hf_wait_child(pid);
         read_text(out, 0, child->text, sizeof(child->text));
+        read_end(log, child->messages, sizeof(child->messages));
         if (child->status != 0)
             err = child->explains_first
                       ? explain_by_first_line(argv[0], log, error)

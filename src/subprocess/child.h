@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs other programs for the cluster commands. If lockctl is killed, the
- * programs that it started are killed too.
+ * Runs other programs for lockctl and for the arbiter's set-up commands. If the
+ * caller is killed, the programs that it started are killed too.
  */
 #ifndef HF_SUBPROCESS_CHILD_H
 #define HF_SUBPROCESS_CHILD_H
@@ -23,6 +23,10 @@ struct child {
     /* The descriptor for standard output. If it is 0, child_run puts the start
      * of the output into `text`. */
     int out;
+    /* For child_start: the descriptor for standard error; 0 means `out`. */
+    int log;
+    /* Variables to set: a name, its value, and so on, ending with NULL. */
+    const char *const *variables;
     /* The program is part of Holdfast, so look for it next to lockctl before
      * searching PATH. */
     bool is_ours;
@@ -36,14 +40,14 @@ struct child {
      * not started. */
     int status;
     char text[4096];
+    char messages[4096]; /* Set by child_run: the end of standard error. */
 };
 
 /* Runs a program and waits for it. If its exit status is not 0, returns
  * UNAVAILABLE with the last line of its standard error as the message. */
 enum hf_err child_run(struct child *child, const char *const *argv,
                       struct hf_error *error);
-/* Starts a program without waiting for it. Its standard output and standard
- * error both go to `child->out`. Returns the pid, or -1. */
+/* Starts a program without waiting for it. Returns the pid, or -1. */
 pid_t child_start(const struct child *child, const char *const *argv);
 /*
  * Calls `function` in a child process, and returns its error. The function can

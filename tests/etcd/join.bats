@@ -69,7 +69,7 @@ serves() { grep -q 'ready to serve client requests' "m$1.log"; }
 
 @test "join founds no cluster if etcdctl does not work" {
     rm bin/etcdctl
-    printf '#!/bin/sh\necho Error: out of order; exit 1\n' >bin/etcdctl
+    printf '#!/bin/sh\necho Error: out of order >&2; exit 1\n' >bin/etcdctl
     chmod +x bin/etcdctl
     exits 69 'out of order' joins
 }

@@ -418,55 +418,48 @@ void cluster_config_clear(struct cluster_config *config)
     hf_yaml_clear(&config->yaml);
 }
 
+enum { URLS_SIZE = CLUSTER_MEMBERS_MAX * (BLOB_URL_MAX + 1) };
+
+static struct etcdctl etcdctl_for(const struct cluster_config *config,
+                                  const struct cluster_config_member *member,
+                                  char urls[URLS_SIZE])
+{
+    snprintf(urls, URLS_SIZE, "%s", member ? member->client : "");
+    for (size_t i = 0; !member && i < config->member_count; i++) {
+        size_t size = strlen(urls);
+
+        snprintf(urls + size, URLS_SIZE - size, "%s%s", size ? "," : "",
+                 config->members[i].client);
+    }
+    return (struct etcdctl){.endpoints = urls,
+                            .ca = config->ca,
+                            .certificate = config->certificate,
+                            .key = config->key};
+}
+
 enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
                                    const struct cluster_config_member *member,
                                    struct child *child,
                                    const char *const *words,
                                    struct hf_error *error)
 {
-    char urls[CLUSTER_MEMBERS_MAX * (BLOB_URL_MAX + 1)] = "";
-    const char *const options[][3] = {
-        {"--endpoints", urls, "ETCDCTL_ENDPOINTS"},
-        {"--cacert", config->ca, "ETCDCTL_CACERT"},
-        {"--cert", config->certificate, "ETCDCTL_CERT"},
-        {"--key", config->key, "ETCDCTL_KEY"},
-    };
-    const char *argv[16] = {"etcdctl"};
-    size_t count = 1;
+    char urls[URLS_SIZE];
+    const struct etcdctl etcdctl = etcdctl_for(config, member, urls);
 
-    if (member)
-        snprintf(urls, sizeof(urls), "%s", member->client);
-    for (size_t i = 0; !member && i < config->member_count; i++) {
-        size_t size = strlen(urls);
-
-        snprintf(urls + size, sizeof(urls) - size, "%s%s", size ? "," : "",
-                 config->members[i].client);
-    }
-    for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
-        if (!options[i][1])
-            continue;
-        argv[count++] = options[i][0];
-        argv[count++] = options[i][1];
-        /* etcdctl refuses an option that is also set in the environment. */
-        (void)unsetenv(options[i][2]);
-    }
-    for (; *words; words++) {
-        hf_assert(count + 1 < sizeof(argv) / sizeof(*argv));
-        argv[count++] = *words;
-    }
-    /* Our callers parse etcdctl's default output format, so do not let the
-     * environment select another format. */
-    (void)unsetenv("ETCDCTL_WRITE_OUT");
     child->is_isolated = config->is_scratch;
-    if (!child_run(child, argv, error))
-        return HF_ERR_OK;
-    if (strstr(error->text, "etcdserver: user name is empty") ||
-        strstr(error->text, "etcdserver: authentication failed") ||
-        strstr(error->text, "etcdserver: permission denied"))
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            "%s; check ETCDCTL_USER and ETCDCTL_PASSWORD",
-                            error->text);
-    return error->code;
+    return etcdctl_run(&etcdctl, child, words, error);
+}
+
+enum hf_err cluster_config_list(const struct cluster_config *config,
+                                const struct cluster_config_member *member,
+                                struct etcdctl_members *to,
+                                struct hf_error *error)
+{
+    char urls[URLS_SIZE];
+    const struct etcdctl etcdctl = etcdctl_for(config, member, urls);
+
+    to->child = (struct child){.is_isolated = config->is_scratch};
+    return etcdctl_list(&etcdctl, to, error);
 }
 
 /* An arbiter with a shard map needs the name of the cluster, and any other

@@ -11,7 +11,7 @@
 #include "base/yaml.h"
 #include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/context/lockctl.h"
-#include "subprocess/child.h"
+#include "subprocess/etcdctl.h"
 
 enum {
     CLUSTER_MEMBERS_MAX = 9,
@@ -106,17 +106,17 @@ int64_t cluster_config_lease_wait_ms(const struct cluster_config *config);
 /* Frees the configuration. */
 void cluster_config_clear(struct cluster_config *config);
 
-/*
- * Runs etcdctl against `member`. If `member` is NULL, etcdctl may use any
- * member. `words` has up to 6 arguments for etcdctl, and ends with NULL. The
- * output is in `child`, as for child_run. Errors: UNAVAILABLE; CONFIG if etcd
- * answers but refuses the user.
- */
+/* These call etcdctl_run and etcdctl_list for `member`. If `member` is NULL,
+ * etcdctl may use any member. */
 enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
                                    const struct cluster_config_member *member,
                                    struct child *child,
                                    const char *const *words,
                                    struct hf_error *error);
+enum hf_err cluster_config_list(const struct cluster_config *config,
+                                const struct cluster_config_member *member,
+                                struct etcdctl_members *to,
+                                struct hf_error *error);
 /*
  * Asks the arbiter for the cluster's epoch, on a new connection. Later calls of
  * `ctl` go to that cluster too, and need `config` to exist. Errors: CONFIG if

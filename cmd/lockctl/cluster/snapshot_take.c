@@ -11,6 +11,7 @@
 
 #include "base/file.h"
 #include "base/utc.h"
+#include "base/words.h"
 #include "cmd/lockctl/cluster/backup.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
@@ -145,24 +146,15 @@ static enum hf_err save(const struct cluster_config *config,
                         "no member has given a snapshot");
 }
 
-/*
- * Whether `list`, the output of `etcdctl member list`, has the member's name
- * and peer URL. Each line is "ID, STATUS, NAME, PEER URLS, CLIENT URLS,
- * LEARNER".
- */
+/* Whether `list` has the member's name and peer URL. */
 static bool is_listed(const struct cluster_config_member *member,
-                      const char *list)
+                      const struct etcdctl_members *list)
 {
-    char word[BLOB_URL_MAX + 8];
-    const char *peers;
-
-    snprintf(word, sizeof(word), ", %s, ", member->name);
-    peers = strstr(list, word);
-    if (!peers)
-        return false;
-    peers += strlen(word);
-    snprintf(word, sizeof(word), "%s,", member->peer);
-    return memmem(peers, strcspn(peers, " "), word, strlen(word)) != NULL;
+    for (size_t i = 0; i < list->count; i++) {
+        if (strcmp(list->at[i].name, member->name) == 0)
+            return hf_word_index(list->at[i].peers, ",", member->peer) >= 0;
+    }
+    return false;
 }
 
 /*
@@ -175,18 +167,14 @@ static enum hf_err check_members(const struct cluster_config *config,
                                  const struct cluster_config_member *source,
                                  struct hf_error *error)
 {
-    struct child child = {.in = 0};
+    struct etcdctl_members list;
     bool is_same = true;
-    size_t count = 1;
 
-    if (cluster_config_etcdctl(config, source, &child,
-                               CHILD_ARGV("member", "list"), error))
+    if (cluster_config_list(config, source, &list, error))
         return error->code;
-    for (const char *at = child.text; *at; at++)
-        count += *at == '\n';
     for (size_t i = 0; i < config->member_count; i++)
-        is_same &= is_listed(&config->members[i], child.text);
-    if (is_same && count == config->member_count)
+        is_same &= is_listed(&config->members[i], &list);
+    if (is_same && list.count == config->member_count)
         return HF_ERR_OK;
     return hf_error_set(
         error, HF_ERR_CONFIG,
@@ -196,28 +184,22 @@ static enum hf_err check_members(const struct cluster_config *config,
 }
 
 /* Records the names of etcd's voting members, which a restore uses unless it is
- * given others. See is_listed for the format of the list. */
+ * given others. */
 static enum hf_err record_servers(const struct cluster_config *config,
                                   struct snapshot *snapshot,
                                   struct hf_error *error)
 {
-    struct child child = {.in = 0};
-    char *rest = child.text;
+    struct etcdctl_members list;
 
-    if (cluster_config_etcdctl(config, NULL, &child,
-                               CHILD_ARGV("member", "list"), error))
+    if (cluster_config_list(config, NULL, &list, error))
         return error->code;
     snprintf(snapshot->server, sizeof(snapshot->server), "%s", config->server);
-    while (rest) {
-        static const char started[] = ", started, ";
-        const char *name = strstr(strsep(&rest, "\n"), started);
+    for (size_t i = 0; i < list.count; i++) {
         size_t size = strlen(snapshot->servers);
 
-        if (!name || strcmp(strrchr(name, ' '), " true") == 0)
-            continue;
-        name += strlen(started);
-        snprintf(snapshot->servers + size, sizeof(snapshot->servers) - size,
-                 "%s%.*s", size ? "," : "", (int)strcspn(name, ","), name);
+        if (list.at[i].name[0] && !list.at[i].is_learner)
+            snprintf(snapshot->servers + size, sizeof(snapshot->servers) - size,
+                     "%s%s", size ? "," : "", list.at[i].name);
     }
     return HF_ERR_OK;
 }
