@@ -91,7 +91,7 @@ int lockctl_epoch_show(struct lockctl *ctl)
     } else {
         epoch_text(&ctl->out, ctl->transport->name, &show->out.epoch);
     }
-    if (!ctl->options.is_check || !show->out.epoch.sealed)
+    if (!ctl->options.fails_if_sealed || !show->out.epoch.sealed)
         return 0;
     (void)lockctl_flush(ctl);
     return lockctl_failf(HF_ERR_SEALED, "the store is sealed; see %s",

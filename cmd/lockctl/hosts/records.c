@@ -37,12 +37,12 @@ int lockctl_join_token_create(struct lockctl *ctl)
     struct hf_error error;
 
     snprintf(in->token.names, sizeof(in->token.names), "%s",
-             options->name ? options->name : "*");
+             options->names ? options->names : "*");
     in->token.uses =
-        options->count.is_given ? (uint32_t)options->count.number : 1;
+        options->uses.is_given ? (uint32_t)options->uses.number : 1;
     in->token.replaces = options->replaces;
-    in->ttl_ms = options->max_age.is_given
-                     ? hf_duration_to_ms_up(options->max_age.duration)
+    in->ttl_ms = options->ttl.is_given
+                     ? hf_duration_to_ms_up(options->ttl.duration)
                      : TTL_DEFAULT_MS;
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);

@@ -354,7 +354,7 @@ int lockctl_requests(struct lockctl *ctl)
     struct hf_error error;
     int status = 0;
 
-    list->in.force.all = ctl->options.is_all;
+    list->in.force.all = ctl->options.lists_approved;
     if (operand_prefix(ctl, prefix, list->key, &error) ||
         lockctl_open(ctl, true, &error) || lockctl_call(ctl, list, &error))
         status = lockctl_fail(&error);

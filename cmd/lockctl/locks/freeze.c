@@ -30,7 +30,7 @@ static enum hf_err read_prefix(struct lockctl *ctl, char prefix[HF_KEY_SIZE],
 
     /* An empty PREFIX needs --all-keys, so that an unset shell variable cannot
      * freeze everything. */
-    if (ctl->options.is_all == (*operand != '\0'))
+    if (ctl->options.covers_all_keys == (*operand != '\0'))
         return hf_error_set(error, HF_ERR_USAGE,
                             "give either a PREFIX or --all-keys");
     return job_operand(ctl, operand, prefix, &is_exact_key, error);

@@ -98,7 +98,7 @@ static const struct hf_opt freeze_options[] = {
         .summary = "The reason, which refused jobs print. Required.",
         .help = "The reason for the freeze. Each job that is refused prints "
                 "it. Required.")
-    OPT(is_all, FLAG, .names = "all-keys",
+    OPT(covers_all_keys, FLAG, .names = "all-keys",
         .summary = "Freeze all keys, instead of a PREFIX.",
         .help = "Freeze all keys, instead of a PREFIX.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
@@ -108,7 +108,7 @@ static const struct hf_opt freeze_options[] = {
 };
 
 static const struct hf_opt thaw_options[] = {
-    OPT(is_all, FLAG, .names = "all-keys",
+    OPT(covers_all_keys, FLAG, .names = "all-keys",
         .summary = "Lift the freeze that was set with --all-keys.",
         .help = "Lift the freeze that was set with --all-keys.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
@@ -118,7 +118,7 @@ static const struct hf_opt thaw_options[] = {
 };
 
 static const struct hf_opt requests_options[] = {
-    OPT(is_all, FLAG, .names = "all", .letters = "a",
+    OPT(lists_approved, FLAG, .names = "all", .letters = "a",
         .summary = "Also list requests that were approved.",
         .help = "Also list the requests that have been approved.")
     HF_OPT_END,
@@ -135,7 +135,7 @@ static const struct hf_opt classes_options[] = {
 };
 
 static const struct hf_opt epoch_show_options[] = {
-    OPT(is_check, FLAG, .names = "check",
+    OPT(fails_if_sealed, FLAG, .names = "check",
         .summary = "Exit with 69 if the store is sealed.",
         .help = "Exit with 69 if the store is sealed.")
     HF_OPT_END,
@@ -299,17 +299,17 @@ static const struct hf_opt apply_options[] = {
 };
 
 static const struct hf_opt join_token_options[] = {
-    OPT(name, TEXT, .names = "names", .argument = "PATTERN", .least = 1,
+    OPT(names, TEXT, .names = "names", .argument = "PATTERN", .least = 1,
         .most = HF_HOST_NAME_SIZE - 1,
         .summary = "Allow only these host names, such as web*.",
         .help = "The names under which hosts may enroll: one name, or a "
                 "prefix followed by *. The default is *, which allows every "
                 "name.")
-    OPT(count, NUMBER, .names = "uses", .argument = "N", .least = 1,
+    OPT(uses, NUMBER, .names = "uses", .argument = "N", .least = 1,
         .most = HF_JOIN_USES_MAX,
         .summary = "Let N hosts enroll (default: 1).",
         .help = "How many hosts may enroll with the token; the default is 1.")
-    OPT(max_age, DURATION, .names = "ttl", .argument = "TIME",
+    OPT(ttl, DURATION, .names = "ttl", .argument = "TIME",
         .summary = "Let the token expire after TIME (default: 24h).",
         .help = "How long the token is valid, up to 365d; the default is 24h.")
     OPT(replaces, FLAG, .names = "replace",

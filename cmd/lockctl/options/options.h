@@ -29,7 +29,8 @@ struct lockctl_options {
     const char *session;
     const char *key;
     const char *digits;
-    const char *name; /* a host name, or a pattern of host names */
+    const char *name;
+    const char *names;
     const char *group;
     const char *until;
     const char *snapshot;
@@ -39,6 +40,7 @@ struct lockctl_options {
     struct hf_opt_duration ready_wait;
     struct hf_opt_duration max_time;
     struct hf_opt_duration max_age;
+    struct hf_opt_duration ttl;
     const char *why;
     bool is_json;
     bool is_html;
@@ -50,14 +52,17 @@ struct lockctl_options {
     bool is_unwitnessed;
     bool lists_waiters;
     bool lists_freezes;
-    bool is_all;
+    bool lists_approved;
+    bool covers_all_keys;
     bool is_rebuilt;
     struct hf_opt_number above;
     bool is_failed;
     bool is_check;
+    bool fails_if_sealed;
     bool is_test;
     bool counts_waiters;
     struct hf_opt_number count;
+    struct hf_opt_number uses;
     struct hf_opt_number keys;
     const char *since;
     struct hf_opt_word sort;
