@@ -54,7 +54,7 @@ QUICK_SUITES = $(filter arch unit store story man cli arbiter,$(SUITES))
 # The suite "arch" checks rules for the sources that no compiler checks.
 SUITES += arch
 suite_arch = tests/arch/layers tests/arch/words tests/arch/symbols \
-	tests/arch/programs tests/arch/selftest \
+	tests/arch/programs tests/arch/selftest tests/arch/tables \
 	tests/arch/runner tests/arch/schedule tests/arch/security tests/arch/cycles
 
 include tests/unit/local.mk

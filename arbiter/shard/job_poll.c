@@ -2,6 +2,8 @@
 /* Polls for the jobs that have problems; see job_poll.h. */
 #include "arbiter/shard/job_poll.h"
 
+#include <string.h>
+
 #include <stdlib.h>
 
 #define POLL_EVERY hf_duration_ms(2000)
@@ -40,8 +42,10 @@ void job_poll_tick(struct job_poll *poll, struct hf_service *service,
     poll->request = (struct hf_request){
         .kind = HF_REQUEST_JOB_LIST,
         .caller = {.identity = "arbiter", .sees_all = true},
-        .in.jobs = {.states = HF_JOB_PROBLEMS, .limit = JOB_POLL_MAX},
+        .in.jobs.limit = JOB_POLL_MAX,
     };
+    memcpy(poll->request.in.jobs.states, hf_job_problems,
+           strlen(hf_job_problems));
     poll->request.in.jobs.served_for =
         update_service_time(poll, service, context->now);
     poll->is_submitted = true;

@@ -411,16 +411,10 @@ static const struct hf_field JOB_LIST_out[] = {
     HF_FIELD_LIST_AS("jobs", struct hf_request, out.jobs.items, out.jobs.count,
                      ALWAYS, hf_job_info_fields),
     MEMBER("more", out.jobs.more, BOOL, OPTIONAL),
-    MEMBER("total_failed", out.jobs.totals[HF_JOB_FAILED], U64, OPTIONAL),
-    MEMBER("total_lost", out.jobs.totals[HF_JOB_LOST], U64, OPTIONAL),
-    MEMBER("total_overdue", out.jobs.totals[HF_JOB_OVERDUE], U64, OPTIONAL),
-    MEMBER("total_removed", out.jobs.totals[HF_JOB_REMOVED], U64, OPTIONAL),
-    MEMBER("total_conflict", out.jobs.totals[HF_JOB_CONFLICT], U64, OPTIONAL),
-    MEMBER("total_running", out.jobs.totals[HF_JOB_RUNNING], U64, OPTIONAL),
-    MEMBER("total_paused", out.jobs.totals[HF_JOB_PAUSED], U64, OPTIONAL),
-    MEMBER("total_new", out.jobs.totals[HF_JOB_NEW], U64, OPTIONAL),
-    MEMBER("total_ok", out.jobs.totals[HF_JOB_OK], U64, OPTIONAL),
-    MEMBER("total_retired", out.jobs.totals[HF_JOB_RETIRED], U64, OPTIONAL),
+#define HF_JOB_STATE(name, word, kind)                                         \
+    MEMBER("total_" word, out.jobs.totals[HF_JOB_##name], U64, OPTIONAL),
+#include "api/job_state.def"
+#undef HF_JOB_STATE
     MEMBER("now_ms", out.jobs.now_ms, I64, OPTIONAL),
     MEMBER("sealed", out.jobs.is_sealed, BOOL, OPTIONAL),
     MEMBER("moving", out.jobs.is_moving, BOOL, OPTIONAL),

@@ -57,22 +57,15 @@ struct hf_forget_in {
 /* How a job is doing, the worst first; hf_job_status_of in
  * core/job/job_status.h decides. */
 enum hf_job_state {
-    HF_JOB_FAILED,
-    HF_JOB_LOST,
-    HF_JOB_OVERDUE,
-    HF_JOB_REMOVED,  /* No crontab has its line any more. */
-    HF_JOB_CONFLICT, /* Crontabs disagree about it. */
-    HF_JOB_RUNNING,
-    HF_JOB_PAUSED,
-    HF_JOB_NEW, /* It is in a crontab, and has not run yet. */
-    HF_JOB_OK,
-    HF_JOB_RETIRED /* There is nothing to report; see FORGET. */
+#define HF_JOB_STATE(name, word, kind) HF_JOB_##name,
+#include "api/job_state.def"
+#undef HF_JOB_STATE
 };
 enum { HF_JOB_STATES = HF_JOB_RETIRED + 1 };
 extern const char *const hf_job_state_names[]; /* "failed", ..., NULL */
 /* The states that need a person, in the form of hf_job_query.states. */
-#define HF_JOB_PROBLEMS "failed,lost,overdue,removed,conflict"
-#define HF_JOB_ALL_STATES HF_JOB_PROBLEMS ",running,paused,new,ok,retired"
+extern const char *const hf_job_problems;
+extern const char *const hf_job_all_states;
 
 static inline bool hf_job_is_problem(int state)
 {

@@ -73,19 +73,32 @@ const char *const hf_ending_names[] = {
     NULL,
 };
 
+#define HF_JOB_STATE(name, word, kind) word,
 const char *const hf_job_state_names[] = {
-    [HF_JOB_FAILED] = "failed",
-    [HF_JOB_LOST] = "lost",
-    [HF_JOB_OVERDUE] = "overdue",
-    [HF_JOB_REMOVED] = "removed",
-    [HF_JOB_CONFLICT] = "conflict",
-    [HF_JOB_RUNNING] = "running",
-    [HF_JOB_PAUSED] = "paused",
-    [HF_JOB_NEW] = "new",
-    [HF_JOB_OK] = "ok",
-    [HF_JOB_RETIRED] = "retired",
+#include "api/job_state.def"
     NULL,
 };
+#undef HF_JOB_STATE
+
+#define WORD_IF_PROBLEM(word) "," word
+#define WORD_IF_NORMAL(word)
+#define HF_JOB_STATE(name, word, kind) WORD_IF_##kind(word)
+static const char problems[] =
+#include "api/job_state.def"
+    ;
+#undef HF_JOB_STATE
+
+#define HF_JOB_STATE(name, word, kind) "," word
+static const char all_states[] =
+#include "api/job_state.def"
+    ;
+#undef HF_JOB_STATE
+
+/* Both lists begin with a comma. */
+const char *const hf_job_problems = problems + 1;
+const char *const hf_job_all_states = all_states + 1;
+_Static_assert(sizeof(all_states) <= sizeof(((struct hf_job_query *)0)->states),
+               "a query must have room for all states");
 
 struct hf_cause hf_result_cause(const struct hf_result *result)
 {

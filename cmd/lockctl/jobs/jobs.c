@@ -437,8 +437,11 @@ static bool knows_a_job(const struct listing *listing)
 
     if (job_is_name(listing->operand))
         return listing->history.jobs.count;
-    return listing->history.jobs.count || totals[HF_JOB_RUNNING] ||
-           totals[HF_JOB_PAUSED] || totals[HF_JOB_NEW] || totals[HF_JOB_OK] ||
+    for (int state = 0; state < HF_JOB_RETIRED; state++) {
+        if (!hf_job_is_problem(state) && totals[state])
+            return true;
+    }
+    return listing->history.jobs.count ||
            (totals[HF_JOB_RETIRED] && !listing->key[0]);
 }
 
@@ -535,7 +538,7 @@ static enum hf_err read_wanted_jobs(struct lockctl *ctl,
      * there are any. */
     bool wants_all = !ctl->options.is_check || others_are_included(ctl);
     const struct job_query query = {.states =
-                                        wants_all ? NULL : HF_JOB_PROBLEMS,
+                                        wants_all ? NULL : hf_job_problems,
                                     .wants_past = wants_counts(ctl)};
 
     if (job_is_name(listing->operand))

@@ -171,7 +171,7 @@ static enum hf_err read_jobs(struct poller *poller, enum notify_source source,
     if (!tracker_needs(poller->tracker, source))
         return HF_ERR_OK;
     if (source == SOURCE_JOBS) {
-        query.states = HF_JOB_PROBLEMS;
+        query.states = hf_job_problems;
         query.recovered_since_ms = poller->jobs_read_ms - OVERLAP_MS;
     }
     err = jobs_read(poller->ctl, &query, &history, &summary, error);

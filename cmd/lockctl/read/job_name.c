@@ -99,7 +99,7 @@ enum hf_err job_operand(struct lockctl *ctl, const char *operand,
                         char key[HF_KEY_SIZE], bool *is_exact_key,
                         struct hf_error *error)
 {
-    const struct job_query query = {.states = HF_JOB_ALL_STATES,
+    const struct job_query query = {.states = hf_job_all_states,
                                     .search = operand};
     enum hf_err err = operand_keys(ctl, operand, key, is_exact_key, error);
     struct history history = {.key = ""};

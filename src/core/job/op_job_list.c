@@ -44,8 +44,8 @@ static bool read_states(struct hf_op *op)
 static void start(struct hf_op *op)
 {
     if (!read_states(op)) {
-        hf_op_fail(op, HF_ERR_USAGE,
-                   "the states of jobs are " HF_JOB_ALL_STATES);
+        hf_op_fail(op, HF_ERR_USAGE, "the states of jobs are %s",
+                   hf_job_all_states);
         return;
     }
     if ((op->request->exact_key && !hf_access_allows_read(op)) ||
