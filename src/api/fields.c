@@ -462,14 +462,16 @@ static const struct hf_field CRON_HOSTS_out[] = {
 
 static const struct hf_field OUTPUT_PUT_in[] = {
     MEMBER("token", in.output.token, DECIMAL, ALWAYS),
-    MEMBER("output", in.output.text, TEXT, ALWAYS),
+    HF_FIELD_STRING_AS("output", struct hf_request, in.output.text, ALWAYS,
+                       HF_OUTPUT_SIZE),
     HF_FIELD_END,
 };
 #define OUTPUT_PUT_out nothing
 #define OUTPUT_SHOW_in SHOW_in
 static const struct hf_field OUTPUT_SHOW_out[] = {
     MEMBER("token", out.output.token, DECIMAL, OPTIONAL),
-    MEMBER("output", out.output.text, TEXT, OPTIONAL),
+    HF_FIELD_STRING_AS("output", struct hf_request, out.output.text, OPTIONAL,
+                       HF_OUTPUT_SIZE),
     HF_FIELD_IGNORE_OTHERS,
 };
 

@@ -158,8 +158,10 @@ struct hf_jobs_out {
 
 /* The input of OUTPUT_PUT, and the answer to OUTPUT_SHOW. */
 struct hf_job_output {
-    uint64_t token;            /* of the run that has printed it */
-    char text[HF_OUTPUT_SIZE]; /* in the form of hf_escape_tail */
+    uint64_t token; /* of the run that has printed it */
+    /* Fewer than HF_OUTPUT_SIZE bytes in the form of hf_escape_tail, or NULL.
+     * The input is in the caller's memory; the request owns the answer. */
+    char *text;
 };
 
 /*

@@ -147,7 +147,9 @@ static void add_text(struct hf_json *json, const struct hf_field *field,
                      bool is_input)
 {
     hf_json_text(json, "type", "string");
-    hf_json_u64(json, "maxLength", field->size - 1);
+    hf_json_u64(
+        json, "maxLength",
+        (field->kind == HF_FIELD_TEXT ? field->size : field->item_size) - 1);
     if (is_input)
         add_pattern(json, field->name, true);
 }
@@ -178,6 +180,7 @@ static void add_type(struct hf_json *json, const struct hf_field *field,
 
     switch (field->kind) {
     case HF_FIELD_TEXT:
+    case HF_FIELD_STRING:
         add_text(json, field, is_input);
         break;
     case HF_FIELD_HEX:

@@ -135,7 +135,7 @@ void hf_request_clear(struct hf_request *request)
          field->name; field++) {
         void *items;
 
-        if (field->kind != HF_FIELD_LIST ||
+        if (!hf_field_is_allocated(field) ||
             field->offset < offsetof(struct hf_request, out))
             continue;
         memcpy(&items, (char *)request + field->offset, sizeof(items));

@@ -103,7 +103,7 @@ struct hf_request {
     union {
         /* The largest member is first, so that an initializer zeroes the whole
          * union. */
-        struct hf_job_output output;
+        struct hf_job_query jobs;
         struct hf_acquire_in acquire;
         struct hf_open_in open;
         struct hf_close_in close;
@@ -114,7 +114,7 @@ struct hf_request {
         struct hf_watch_in watch;
         struct hf_trail_in trail;
         struct hf_forget_in forget;
-        struct hf_job_query jobs;
+        struct hf_job_output output;
         struct hf_cron_list cron;
         struct hf_cron_hosts_in cron_hosts;
         struct hf_job_copies copies; /* JOB_IMPORT; in the caller's memory */
@@ -199,6 +199,12 @@ struct hf_request {
     struct hf_request *link;
 };
 
+_Static_assert(sizeof(((struct hf_request *)0)->in) ==
+                       sizeof(struct hf_job_query) &&
+                   sizeof(((struct hf_request *)0)->out) ==
+                       sizeof(struct hf_class),
+               "a larger input or answer must be allocated separately");
+
 /* Return the row of request.def for the request's kind. */
 static inline const struct hf_request_row *
 hf_request_row(const struct hf_request *request)
@@ -230,9 +236,9 @@ const char *hf_request_name(enum hf_request_kind kind);
  * A box holds a request either as it is or "packed" (compressed). This saves
  * memory for an ACQUIRE that waits, perhaps for hours, because such a request
  * is mostly zeros. While the request's member `waiter` is set, the owner of the
- * box may pack the request into a tenth of the space. The owner or the service
- * unpacks the request when it is needed again. The unpacked request has a new
- * address.
+ * box may pack the request into a fraction of the space. The owner or the
+ * service unpacks the request when it is needed again. The unpacked request has
+ * a new address.
  */
 struct hf_request_box {
     struct hf_request *request; /* from malloc; NULL while it is packed */

@@ -28,6 +28,9 @@ void hf_wire_clear(struct hf_request *request)
     } else if (request->kind == HF_REQUEST_JOB_IMPORT) {
         free(request->in.copies.items);
         request->in.copies = (struct hf_job_copies){0};
+    } else if (request->kind == HF_REQUEST_OUTPUT_PUT) {
+        free(request->in.output.text);
+        request->in.output.text = NULL;
     } else if (request->kind == HF_REQUEST_CRON_SYNC) {
         free(request->in.cron.jobs);
         request->in.cron.jobs = NULL;
@@ -167,6 +170,7 @@ static bool is_plain(const struct hf_field *field, const char *value)
     case HF_FIELD_HEX:
     case HF_FIELD_ENUM:
     case HF_FIELD_DECIMAL:
+    case HF_FIELD_STRING:
     case HF_FIELD_LIST:
         break;
     }

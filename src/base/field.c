@@ -29,6 +29,8 @@ static bool size_is_right(const struct hf_field *field)
         return field->size == sizeof(bool);
     case HF_FIELD_ENUM:
         return field->size == sizeof(int) && field->names && field->names[0];
+    case HF_FIELD_STRING:
+        return field->size == sizeof(char *) && field->item_size;
     case HF_FIELD_LIST:
         return field->size == sizeof(void *) && field->of && field->item_size;
     }
@@ -101,6 +103,15 @@ static size_t size_that_fits(const char *text, size_t size, size_t room)
     return at;
 }
 
+static enum hf_err add_text(struct hf_buf *to, const char *text, size_t room)
+{
+    size_t size = strnlen(text, room);
+
+    if (size == room)
+        return HF_ERR_INTERNAL;
+    return hf_json_add_string(to, text, size_that_fits(text, size, room - 1));
+}
+
 static enum hf_err add_list(const struct hf_field *field, const uint8_t *at,
                             struct hf_buf *to)
 {
@@ -135,6 +146,7 @@ static enum hf_err add_value(const struct hf_field *field, const uint8_t *at,
         int64_t i64;
         bool is_true;
         int number;
+        const char *text;
     } value;
     size_t size = field->size;
 
@@ -142,11 +154,9 @@ static enum hf_err add_value(const struct hf_field *field, const uint8_t *at,
         memcpy(&value, at, size);
     switch (field->kind) {
     case HF_FIELD_TEXT:
-        size = strnlen((const char *)at, field->size);
-        if (size == field->size)
-            return HF_ERR_INTERNAL;
-        size = size_that_fits((const char *)at, size, field->size - 1);
-        return hf_json_add_string(to, (const char *)at, size);
+        return add_text(to, (const char *)at, size);
+    case HF_FIELD_STRING:
+        return add_text(to, value.text ? value.text : "", field->item_size);
     case HF_FIELD_HEX:
         return add_hex(to, at, size);
     case HF_FIELD_U32:

@@ -25,6 +25,9 @@ enum hf_field_kind {
     HF_FIELD_BOOL,    /* bool */
     HF_FIELD_ENUM,    /* int, as one of `names` (which ends with NULL) */
     HF_FIELD_DECIMAL, /* uint64_t as a decimal string, safe beyond 2^53 */
+    /* Like TEXT, but a char *, for which NULL means "". Decoding allocates the
+     * text, and the caller frees it. Not for the items of a LIST. */
+    HF_FIELD_STRING,
     /* A pointer to structs and a size_t count, as an array of objects. Decoding
      * allocates the structs, and the caller frees them. */
     HF_FIELD_LIST
@@ -55,7 +58,7 @@ struct hf_field {
     const char *const *names; /* ENUM: the name of each value */
     /* LIST: the table and the size of one item, and the offset of the count. */
     const struct hf_field *of;
-    size_t item_size;
+    size_t item_size; /* for a STRING: the most bytes, with the NUL */
     size_t count_offset;
     size_t presence_offset; /* see HF_FIELD_TRACKED */
 };
@@ -86,6 +89,12 @@ struct hf_field {
         .offset = offsetof(type, member), .size = sizeof(((type *)0)->member), \
         .presence_offset = offsetof(type, presence)                            \
     }
+#define HF_FIELD_STRING_AS(name_, type, member, need_, room)                   \
+    {                                                                          \
+        .name = name_, .kind = HF_FIELD_STRING, .need = HF_FIELD_##need_,      \
+        .offset = offsetof(type, member), .size = sizeof(((type *)0)->member), \
+        .item_size = room                                                      \
+    }
 #define HF_FIELD_LIST_AS(name_, type, items, count, need_, of_)                \
     {                                                                          \
         .name = name_, .kind = HF_FIELD_LIST, .need = HF_FIELD_##need_,        \
@@ -113,6 +122,12 @@ struct hf_field {
  * for each member that they write or read.
  */
 bool hf_field_is_sound(const struct hf_field *field);
+
+/* Return whether the member is a pointer to memory that decoding allocates. */
+static inline bool hf_field_is_allocated(const struct hf_field *field)
+{
+    return field->kind == HF_FIELD_STRING || field->kind == HF_FIELD_LIST;
+}
 
 /*
  * Append `record` to `to` as a JSON object, without a newline. Control

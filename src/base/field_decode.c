@@ -20,17 +20,26 @@ static enum hf_err wrong(const struct hf_field *field, struct hf_error *error,
 }
 
 static enum hf_err read_text(const struct hf_field *field, const json_t *json,
-                             char *to, struct hf_error *error)
+                             uint8_t *to, struct hf_error *error)
 {
+    size_t room = field->kind == HF_FIELD_TEXT ? field->size : field->item_size;
     size_t size = json_string_length(json);
 
     if (!json_is_string(json))
         return wrong(field, error, "must be a string");
-    if (size >= field->size)
+    if (size >= room)
         return hf_error_set(error, HF_ERR_USAGE,
                             "\"%s\": too long: %zu bytes, at most %zu are "
                             "allowed",
-                            field->name, size, field->size - 1);
+                            field->name, size, room - 1);
+    if (field->kind == HF_FIELD_STRING) {
+        uint8_t *text = calloc(1, size + 1);
+
+        if (!text)
+            return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+        memcpy(to, &text, sizeof(text));
+        to = text;
+    }
     memcpy(to, json_string_value(json), size);
     return HF_ERR_OK;
 }
@@ -116,13 +125,13 @@ static enum hf_err read_enum(const struct hf_field *field, const json_t *json,
 static enum hf_err read_object(const struct hf_field *fields, json_t *root,
                                uint8_t *record, struct hf_error *error);
 
-/* Free the lists in a record that was read. */
-static void free_lists(const struct hf_field *fields, uint8_t *record)
+/* Free the lists and strings in a record that was read. */
+static void free_members(const struct hf_field *fields, uint8_t *record)
 {
     for (const struct hf_field *field = fields; field->name; field++) {
         void *items;
 
-        if (field->kind != HF_FIELD_LIST)
+        if (!hf_field_is_allocated(field))
             continue;
         memcpy(&items, record + field->offset, sizeof(items));
         free(items);
@@ -168,7 +177,8 @@ static enum hf_err read_member(const struct hf_field *field, const json_t *json,
 
     switch (field->kind) {
     case HF_FIELD_TEXT:
-        return read_text(field, json, (char *)to, error);
+    case HF_FIELD_STRING:
+        return read_text(field, json, to, error);
     case HF_FIELD_HEX:
         return read_hex(field, json, to, error);
     case HF_FIELD_U32:
@@ -267,7 +277,7 @@ enum hf_err hf_field_decode(const struct hf_field *fields, const char *text,
     err = read_object(fields, root, record, error);
     json_decref(root);
     if (err) {
-        free_lists(fields, record);
+        free_members(fields, record);
         zero(fields, record);
     }
     return err;

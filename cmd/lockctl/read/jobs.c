@@ -127,7 +127,7 @@ void jobs_read_output(struct lockctl *ctl, const struct hf_job_info *job,
     memcpy(show.cluster, job->cluster, sizeof(show.cluster));
     if (lockctl_call(ctl, &show, &error))
         lockctl_note("the output of %s is left out: %s", show.key, error.text);
-    else if (output->token == job->last.token)
+    else if (output->text && output->token == job->last.token)
         hf_escape_tail(to, HF_OUTPUT_SIZE, output->text, strlen(output->text));
     hf_request_clear(&show);
 }

@@ -136,7 +136,7 @@ static void send_output(struct run *run)
     struct hf_error error;
 
     memcpy(request.key, run->fsm.key, sizeof(request.key));
-    memcpy(request.in.output.text, run->output.tail, HF_OUTPUT_SIZE);
+    request.in.output.text = run->output.tail;
     if (run_call(run, &request, &error))
         say(&run->say, "%s: the output is not recorded: %s", run_name(run),
             error.text);

@@ -60,7 +60,7 @@ static void put_output(struct hf_op *op, struct hf_job *job)
         return;
     }
     /* A run gets one write, so the limits on runs also limit these writes. */
-    if (job->output[0] || !text[0]) {
+    if (job->output[0] || !text || !text[0]) {
         hf_op_finish(op, HF_ANSWER_DONE);
         return;
     }
@@ -90,8 +90,13 @@ static void handle_read(struct hf_op *op)
     }
     out->token = job.last.token;
     /* A class that was removed no longer hides its keys from anybody. */
-    if (keeps_output(op, &job))
-        memcpy(out->text, job.output, sizeof(out->text));
+    if (keeps_output(op, &job) && job.output[0]) {
+        out->text = strdup(job.output);
+        if (!out->text) {
+            hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the output");
+            return;
+        }
+    }
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
