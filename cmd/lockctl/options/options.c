@@ -23,6 +23,32 @@ static const struct hf_opt common_options[] = {
 };
 
 /* clang-format off */
+#define HOLD_TOKEN_OPTION \
+    OPT(token, TEXT, .names = "token", .argument = "TOKEN", \
+        .summary = "The token of the hold, from show. Required.", \
+        .help = "The token of the hold, as printed by lockctl show. " \
+                "Required.")
+#define DRY_RUN_OPTION \
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n", \
+        .summary = "Show what would happen, and change nothing.", \
+        .help = "Print what would happen, and change nothing.")
+#define ABOVE_OPTION \
+    OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1, \
+        .most = HF_EPOCH_MAX - 1, \
+        .help = "Choose an epoch above EPOCH. Give the highest epoch that " \
+                "you know has been used; the epoch of a token is the token " \
+                "divided by 2^48.")
+#define UNWITNESSED_OPTION \
+    OPT(is_unwitnessed, FLAG, .names = "unwitnessed", \
+        .help = "Continue although too few witnesses answer. Witnesses " \
+                "remember the last epoch outside etcd; without them, tokens " \
+                "can repeat.")
+#define SNAPSHOT_OPTION \
+    OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1, \
+        .most = 31, \
+        .summary = "Use this snapshot instead of the newest.", \
+        .help = "Use this snapshot instead of the newest.")
+
 static const struct hf_opt is_holder_options[] = {
     OPT(token, TEXT, .names = "token", .argument = "TOKEN", .excludes = "whose",
         .summary = "Ask about this token instead of this host.",
@@ -40,21 +66,13 @@ static const struct hf_opt is_holder_options[] = {
 };
 
 static const struct hf_opt release_options[] = {
-    OPT(token, TEXT, .names = "token", .argument = "TOKEN",
-        .summary = "The token of the hold, from show. Required.",
-        .help = "The token of the hold, as printed by lockctl show. "
-                "Required.")
-    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .summary = "Show what would happen, and change nothing.",
-        .help = "Print what would happen, and change nothing.")
+    HOLD_TOKEN_OPTION
+    DRY_RUN_OPTION
     HF_OPT_END,
 };
 
 static const struct hf_opt force_options[] = {
-    OPT(token, TEXT, .names = "token", .argument = "TOKEN",
-        .summary = "The token of the hold, from show. Required.",
-        .help = "The token of the hold, as printed by lockctl show. "
-                "Required.")
+    HOLD_TOKEN_OPTION
     OPT(why, TEXT, .names = "reason", .argument = "TEXT", .least = 1,
         .most = 200,
         .summary = "Why the hold must end. Required.",
@@ -101,9 +119,7 @@ static const struct hf_opt freeze_options[] = {
     OPT(covers_all_keys, FLAG, .names = "all-keys",
         .summary = "Freeze all keys, instead of a PREFIX.",
         .help = "Freeze all keys, instead of a PREFIX.")
-    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .summary = "Show what would happen, and change nothing.",
-        .help = "Print what would happen, and change nothing.")
+    DRY_RUN_OPTION
     HF_OPT_END,
 };
 
@@ -111,9 +127,7 @@ static const struct hf_opt thaw_options[] = {
     OPT(covers_all_keys, FLAG, .names = "all-keys",
         .summary = "Lift the freeze that was set with --all-keys.",
         .help = "Lift the freeze that was set with --all-keys.")
-    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .summary = "Show what would happen, and change nothing.",
-        .help = "Print what would happen, and change nothing.")
+    DRY_RUN_OPTION
     HF_OPT_END,
 };
 
@@ -158,11 +172,7 @@ static const struct hf_opt advance_options[] = {
         .help = "Do not wait for the current leases to expire. The current "
                 "holders may then still write while new holders run, and "
                 "only a fence can refuse those writes.")
-    OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
-        .most = HF_EPOCH_MAX - 1,
-        .help = "Choose an epoch above EPOCH. Give the highest epoch that "
-                "you know has been used; the epoch of a token is the token "
-                "divided by 2^48.")
+    ABOVE_OPTION
     OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
         .help = "Open a restored cluster although no arbiter or witness remembers its "
                 "last epoch, or too few witnesses answer. Tokens can then "
@@ -172,22 +182,13 @@ static const struct hf_opt advance_options[] = {
 };
 
 static const struct hf_opt init_options[] = {
-    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .summary = "Show what would happen, and change nothing.",
-        .help = "Print what would happen, and change nothing.")
+    DRY_RUN_OPTION
     OPT(is_yes, FLAG, .names = "yes", .letters = "y",
         .summary = "Do not ask for confirmation.",
         .help = "Do not ask you to confirm by typing the name of the "
                 "cluster.")
-    OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
-        .most = HF_EPOCH_MAX - 1,
-        .help = "Choose an epoch above EPOCH. Give the highest epoch that "
-                "you know has been used; the epoch of a token is the token "
-                "divided by 2^48.")
-    OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
-        .help = "Continue although too few witnesses answer. Witnesses "
-                "remember the last epoch outside etcd; without them, tokens "
-                "can repeat.")
+    ABOVE_OPTION
+    UNWITNESSED_OPTION
     HF_OPT_END,
 };
 
@@ -234,10 +235,7 @@ static const struct hf_opt restore_options[] = {
         .help = "If a server that is left out has sent a backup that is newer "
                 "than this server's snapshot, restore that backup, with the "
                 "private key in FILE.")
-    OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
-        .most = 31,
-        .summary = "Use this snapshot instead of the newest.",
-        .help = "Use this snapshot instead of the newest.")
+    SNAPSHOT_OPTION
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Check everything, and change nothing.",
         .help = "Check the snapshot, the members and the witnesses, print "
@@ -250,15 +248,8 @@ static const struct hf_opt restore_options[] = {
         .help = "Do not wait for the old leases to expire. This is safe if "
                 "the cluster has been down for longer than the longest lease "
                 "(TTL) of any job.")
-    OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
-        .most = HF_EPOCH_MAX - 1,
-        .help = "Choose an epoch above EPOCH. Give the highest epoch that "
-                "you know has been used; the epoch of a token is the token "
-                "divided by 2^48.")
-    OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
-        .help = "Continue although too few witnesses answer. Witnesses "
-                "remember the last epoch outside etcd; without them, tokens "
-                "can repeat.")
+    ABOVE_OPTION
+    UNWITNESSED_OPTION
     HF_OPT_END,
 };
 
@@ -268,10 +259,7 @@ static const struct hf_opt drill_options[] = {
         .summary = "Try the backup, with the private key in FILE.",
         .help = "Restore from the backup instead of this server's snapshot, "
                 "with the private key in FILE, which may be /dev/stdin.")
-    OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
-        .most = 31,
-        .summary = "Use this snapshot instead of the newest.",
-        .help = "Use this snapshot instead of the newest.")
+    SNAPSHOT_OPTION
     OPT(report, TEXT, .names = "report", .argument = "FILE", .least = 1,
         .most = 1024, .offer = HF_OFFER_FILE,
         .summary = "Write the report to FILE, and print only errors.",
@@ -339,13 +327,6 @@ static const struct hf_opt enroll_options[] = {
     HF_OPT_END,
 };
 
-static const struct hf_opt revoke_options[] = {
-    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .summary = "Show what would happen, and change nothing.",
-        .help = "Print what would happen, and change nothing.")
-    HF_OPT_END,
-};
-
 static const struct hf_opt move_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Show what would move, and change nothing.",
@@ -390,9 +371,7 @@ static const struct hf_opt notify_options[] = {
 };
 
 static const struct hf_opt dry_run_options[] = {
-    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .summary = "Show what would happen, and change nothing.",
-        .help = "Print what would happen, and change nothing.")
+    DRY_RUN_OPTION
     HF_OPT_END,
 };
 
