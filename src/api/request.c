@@ -131,16 +131,9 @@ bool hf_result_is_valid(const struct hf_result *result)
 
 void hf_request_clear(struct hf_request *request)
 {
-    for (const struct hf_field *field = hf_wire_rows[request->kind].out;
-         field->name; field++) {
-        void *items;
-
-        if (!hf_field_is_allocated(field) ||
-            field->offset < offsetof(struct hf_request, out))
-            continue;
-        memcpy(&items, (char *)request + field->offset, sizeof(items));
-        free(items);
-    }
+    /* The answer to RENEW also has a list in the input, which stays. */
+    hf_field_free(hf_wire_rows[request->kind].out, request,
+                  offsetof(struct hf_request, out));
     if (request->kind == HF_REQUEST_SESSION_OPEN)
         free((char *)(uintptr_t)request->out.open.state_path);
     memset(&request->answer, 0,

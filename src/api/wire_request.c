@@ -22,20 +22,7 @@ const char *hf_wire_method(enum hf_request_kind kind)
 
 void hf_wire_clear(struct hf_request *request)
 {
-    if (request->kind == HF_REQUEST_RENEW) {
-        free(request->in.renew.holds);
-        request->in.renew = (struct hf_renew_in){0};
-    } else if (request->kind == HF_REQUEST_JOB_IMPORT) {
-        free(request->in.copies.items);
-        request->in.copies = (struct hf_job_copies){0};
-    } else if (request->kind == HF_REQUEST_OUTPUT_PUT) {
-        free(request->in.output.text);
-        request->in.output.text = NULL;
-    } else if (request->kind == HF_REQUEST_CRON_SYNC) {
-        free(request->in.cron.jobs);
-        request->in.cron.jobs = NULL;
-        request->in.cron.job_count = 0;
-    }
+    hf_field_free(hf_wire_rows[request->kind].in, request, 0);
     hf_request_clear(request);
 }
 

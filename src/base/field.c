@@ -6,6 +6,7 @@
  */
 #include "base/field.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/array.h"
@@ -44,6 +45,23 @@ bool hf_field_is_sound(const struct hf_field *field)
             return false;
     }
     return size_is_right(field);
+}
+
+void hf_field_free(const struct hf_field *fields, void *record, size_t from)
+{
+    for (const struct hf_field *field = fields; field->name; field++) {
+        uint8_t *at = (uint8_t *)record + field->offset;
+        void *memory;
+
+        if (field->offset < from ||
+            (field->kind != HF_FIELD_LIST && field->kind != HF_FIELD_STRING))
+            continue;
+        memcpy(&memory, at, sizeof(memory));
+        free(memory);
+        memset(at, 0, sizeof(memory));
+        if (field->kind == HF_FIELD_LIST)
+            memset((uint8_t *)record + field->count_offset, 0, sizeof(size_t));
+    }
 }
 
 static enum hf_err add_hex(struct hf_buf *to, const uint8_t *bytes, size_t size)

@@ -123,11 +123,9 @@ struct hf_field {
  */
 bool hf_field_is_sound(const struct hf_field *field);
 
-/* Return whether the member is a pointer to memory that decoding allocates. */
-static inline bool hf_field_is_allocated(const struct hf_field *field)
-{
-    return field->kind == HF_FIELD_STRING || field->kind == HF_FIELD_LIST;
-}
+/* Free and empty the lists and strings of `record` whose offset is at least
+ * `from`. */
+void hf_field_free(const struct hf_field *fields, void *record, size_t from);
 
 /*
  * Append `record` to `to` as a JSON object, without a newline. Control

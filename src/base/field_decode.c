@@ -125,19 +125,6 @@ static enum hf_err read_enum(const struct hf_field *field, const json_t *json,
 static enum hf_err read_object(const struct hf_field *fields, json_t *root,
                                uint8_t *record, struct hf_error *error);
 
-/* Free the lists and strings in a record that was read. */
-static void free_members(const struct hf_field *fields, uint8_t *record)
-{
-    for (const struct hf_field *field = fields; field->name; field++) {
-        void *items;
-
-        if (!hf_field_is_allocated(field))
-            continue;
-        memcpy(&items, record + field->offset, sizeof(items));
-        free(items);
-    }
-}
-
 /*
  * Read an array of objects. Its items cannot contain lists of objects
  * themselves, because HF_FIELD_DEPTH_MAX does not allow that much nesting.
@@ -277,7 +264,7 @@ enum hf_err hf_field_decode(const struct hf_field *fields, const char *text,
     err = read_object(fields, root, record, error);
     json_decref(root);
     if (err) {
-        free_members(fields, record);
+        hf_field_free(fields, record, 0);
         zero(fields, record);
     }
     return err;

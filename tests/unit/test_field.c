@@ -605,6 +605,35 @@ static void others_are_ignored_only_where_the_table_says_so(void **state)
                      HF_ERR_USAGE);
 }
 
+static void a_string_is_allocated_and_has_a_limit(void **state)
+{
+    struct note {
+        char *text;
+    } note = {.text = NULL};
+    static const struct hf_field note_fields[] = {
+        HF_FIELD_STRING_AS("t", struct note, text, ALWAYS, 4), HF_FIELD_END};
+    static const char *const refused[] = {"{\"t\":\"abcd\"}", "{\"t\":1}",
+                                          "{\"t\":\"abc\",\"x\":1}"};
+    struct hf_buf buf = HF_BUF_INIT(1000);
+    struct hf_error error;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+        assert_int_equal(hf_field_decode(note_fields, refused[i],
+                                         strlen(refused[i]), &note, &error),
+                         HF_ERR_USAGE);
+        assert_null(note.text);
+    }
+    assert_int_equal(
+        hf_field_decode(note_fields, "{\"t\":\"abc\"}", 11, &note, &error),
+        HF_ERR_OK);
+    assert_int_equal(hf_field_encode(note_fields, &note, &buf), HF_ERR_OK);
+    hf_field_free(note_fields, &note, 0);
+    assert_int_equal(hf_field_encode(note_fields, &note, &buf), HF_ERR_OK);
+    assert_string_equal(buf.data, "{\"t\":\"abc\"}{\"t\":\"\"}");
+    hf_buf_clear(&buf);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -634,6 +663,7 @@ int main(void)
         cmocka_unit_test(a_table_with_a_wrong_row_is_not_sound),
         cmocka_unit_test(a_list_is_written_and_read),
         cmocka_unit_test(bad_lists_are_refused),
+        cmocka_unit_test(a_string_is_allocated_and_has_a_limit),
         cmocka_unit_test(others_are_ignored_only_where_the_table_says_so),
     };
 
