@@ -1048,8 +1048,7 @@ static enum hf_err handle_answer(struct policy *policy, struct hf_error *error)
 static void note_barriers(struct policy *policy)
 {
     for (size_t i = 0; i < policy->shards->count; i++) {
-        int64_t at_ms =
-            hf_service_set_barrier(policy->shards->at[i].service).at_ms;
+        int64_t at_ms = hf_service_barrier(policy->shards->at[i].service).at_ms;
 
         if (at_ms <= policy->barrier_ms)
             continue;

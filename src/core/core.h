@@ -141,7 +141,7 @@ const char *hf_core_trace(struct hf_core *core);
  * names the newest version of the lock classes; see
  * core/epoch/policy_barrier.h.
  */
-struct hf_policy_barrier hf_core_set_barrier(const struct hf_core *core);
+struct hf_policy_barrier hf_core_barrier(const struct hf_core *core);
 
 /* Return whether one of the classes reserves the key. */
 bool hf_core_is_reserved(const struct hf_core_classes *classes,

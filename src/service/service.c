@@ -114,10 +114,9 @@ const char *hf_service_trace(struct hf_service *service)
     return hf_core_trace(service->core);
 }
 
-struct hf_policy_barrier
-hf_service_set_barrier(const struct hf_service *service)
+struct hf_policy_barrier hf_service_barrier(const struct hf_service *service)
 {
-    return hf_core_set_barrier(service->core);
+    return hf_core_barrier(service->core);
 }
 
 bool hf_service_has_session(const struct hf_service *service,

@@ -64,8 +64,7 @@ bool hf_service_has_session(const struct hf_service *service,
 /* Return the policy barrier that the core has last read from the store. The
  * barrier is a notice that "lockctl policy apply" has changed some lock
  * classes, or is about to; see core/epoch/policy_barrier.h. */
-struct hf_policy_barrier
-hf_service_set_barrier(const struct hf_service *service);
+struct hf_policy_barrier hf_service_barrier(const struct hf_service *service);
 
 /*
  * Send the caller's own request directly to the store, bypassing the core. Only

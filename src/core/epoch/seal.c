@@ -255,7 +255,7 @@ bool hf_seal_require_open(struct hf_op *op)
     return false;
 }
 
-struct hf_policy_barrier hf_core_set_barrier(const struct hf_core *core)
+struct hf_policy_barrier hf_core_barrier(const struct hf_core *core)
 {
     return core->seal.barrier;
 }
