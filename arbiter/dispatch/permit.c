@@ -143,7 +143,8 @@ int permit_request(const struct arbiter_context *context,
     if (is_too_risky(context, classes, request, error))
         return 403;
     if (peer->kind == HF_PEER_UNIX &&
-        (is_personal || hf_classes_have_rules(classes)))
+        (!request->caller.sees_all || is_personal ||
+         hf_classes_have_rules(classes)))
         texts->names = platform->ops->unix_names(platform, exchange);
     if (is_personal) {
         int refusal = identity_of_login(context, exchange, identity,

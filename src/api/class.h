@@ -92,7 +92,7 @@ struct hf_class {
     int64_t quota[HF_QUOTA_KINDS];
     /* Who may acquire locks, and who may force a release. Each is a list of
      * patterns separated by blanks; see hf_names_match. An empty `allow` admits
-     * everybody, and an empty `operators` only root. */
+     * all hosts and HF_LOCK_GROUP, and an empty `operators` only root. */
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];
     /* Patterns, in the same form, for the keys that this class reserves. An
@@ -106,7 +106,7 @@ struct hf_class {
 
 /*
  * The built-in classes. `default` applies if no class is named. `batch` is the
- * same, except that it sets `fleet`, and has a default period.
+ * same, except that it sets `fleet`.
  */
 extern const struct hf_class hf_class_default;
 extern const struct hf_class hf_class_batch;
@@ -119,8 +119,8 @@ const struct hf_class *hf_class_built_in(const char *name);
 
 /*
  * Return whether a job of this class that names no period runs once in each
- * minute, except that the owner of that run may repeat it. That is so for the
- * class `batch`, unless it sets once_per.
+ * minute, except that the owner of that run may repeat it. That is so for each
+ * class with "scope: fleet", unless it sets once_per.
  */
 bool hf_class_has_default_period(const struct hf_class *class);
 
@@ -140,6 +140,10 @@ uint32_t hf_class_digest(const struct hf_class *class);
 
 /* Return whether the class sets any quota. */
 bool hf_class_has_quota(const struct hf_class *class);
+
+/* The Unix group whose members may read a host's credentials, and lock through
+ * an arbiter's socket. */
+#define HF_LOCK_GROUP "holdfast"
 
 /*
  * The identity of a Kubernetes pod is this prefix followed by

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "api/class.h"
 #include "base/file.h"
 #include "base/words.h"
 #include "base/yaml.h"
@@ -178,8 +179,8 @@ static enum hf_err explain_unreadable_credentials(const char *file,
         return hf_error_set(
             error, HF_ERR_CONFIG,
             "you may not read %s, which lets this host take locks: ask root to "
-            "give it to the group " HF_CREDENTIALS_GROUP " with mode 640, and "
-            "to run usermod -aG " HF_CREDENTIALS_GROUP " USER",
+            "give it to the group " HF_LOCK_GROUP " with mode 640, and "
+            "to run usermod -aG " HF_LOCK_GROUP " USER",
             file);
     /* Look up the file's group. The last entry of `names` is the group's name,
      * or its number if the group has no name. */

@@ -14,10 +14,6 @@
 #include "base/sys.h"
 
 #define HF_CONFIG_FILE "/etc/holdfast/holdfast.yaml"
-/* The Unix group whose members may read the host's credentials. The package
- * creates this group. */
-#define HF_CREDENTIALS_GROUP "holdfast"
-
 enum { HF_CREDENTIALS_PATH_SIZE = 2 * PATH_MAX };
 
 /* The settings. A member is NULL if the file does not set it. */

@@ -130,8 +130,7 @@ static enum hf_err enroll(struct lockctl *ctl, const struct hf_join_line *token,
 
 int lockctl_host_enroll(struct lockctl *ctl)
 {
-    const char *group =
-        ctl->options.group ? ctl->options.group : HF_CREDENTIALS_GROUP;
+    const char *group = ctl->options.group ? ctl->options.group : HF_LOCK_GROUP;
     const char *text = ctl->opts.operands[0];
     char line[HF_JOIN_LINE_SIZE + 1];
     char name[HF_HOST_NAME_SIZE] = "";

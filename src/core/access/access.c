@@ -238,11 +238,33 @@ const struct hf_class *hf_access_class(struct hf_op *op)
     return NULL;
 }
 
-static bool admits_client(const struct hf_op *op, const struct hf_class *class)
+static bool is_named_in(const struct hf_op *op, const char *list)
 {
     const char *names = op->request->caller.names;
 
-    return !class->allow[0] || (names && hf_names_match(class->allow, names));
+    return names && hf_names_match(list, names);
+}
+
+/* Every user of a server can open its socket, so that operators can work there.
+ * To lock, a user needs the same group as for the credentials of a host. */
+static bool admits_client(const struct hf_op *op, const struct hf_class *class)
+{
+    const struct hf_caller *caller = &op->request->caller;
+
+    if (class->allow[0])
+        return is_named_in(op, class->allow);
+    return !op->core->options.in_arbiter || caller->sees_all ||
+           !is_on_socket(caller->identity) ||
+           is_named_in(op, "group:" HF_LOCK_GROUP);
+}
+
+bool hf_access_may_use_a_class(const struct hf_op *op)
+{
+    for (size_t i = 0; i < op->core->classes->count; i++) {
+        if (admits_client(op, op->core->classes->list[i]))
+            return true;
+    }
+    return op->request->caller.sees_all;
 }
 
 bool hf_core_is_reserved(const struct hf_core_classes *classes, const char *key)
@@ -286,9 +308,15 @@ static bool allows_client(struct hf_op *op, const struct hf_class *class)
 {
     if (admits_client(op, class))
         return true;
-    hf_op_fail(op, HF_ERR_DENIED,
-               "you are not among those who may lock with class %s (allow)",
-               class->name);
+    if (class->allow[0])
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "you are not among those who may lock with class %s (allow)",
+                   class->name);
+    else
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "only root and the group " HF_LOCK_GROUP
+                   " may lock through the arbiter's socket; as root, run "
+                   "usermod -aG " HF_LOCK_GROUP " USER, and log in again");
     return false;
 }
 
@@ -311,12 +339,8 @@ static bool allows_key(struct hf_op *op, const struct hf_class *class)
 
 bool hf_access_shows_class(const struct hf_op *op, const struct hf_class *class)
 {
-    const char *names =
-        op->request->caller.names ? op->request->caller.names : "";
-
     return op->request->caller.sees_all || !class->allow[0] ||
-           hf_names_match(class->allow, names) ||
-           hf_names_match(class->operators, names);
+           is_named_in(op, class->allow) || is_named_in(op, class->operators);
 }
 
 bool hf_access_shows(const struct hf_op *op, const char *key)
@@ -374,8 +398,7 @@ static bool is_operator(const struct hf_op *op, const char *class_name)
     const char *operators =
         class && class->operators[0] ? class->operators : "unix:0";
 
-    return op->request && op->request->caller.names &&
-           hf_names_match(operators, op->request->caller.names);
+    return op->request && is_named_in(op, operators);
 }
 
 struct caller_name {
@@ -449,25 +472,41 @@ bool hf_access_shows_all(const struct hf_op *op, const char *prefix)
 }
 
 /*
+ * Return whether the operators of `class` decide about keys below `prefix`. A
+ * class with `reserves` has a say only for those keys, and the other classes
+ * only for keys that are not reserved.
+ */
+static bool has_say(const struct hf_core_classes *classes,
+                    const struct hf_class *class, const char *prefix)
+{
+    if (class->reserves[0])
+        return reach_of(class, prefix) != NONE;
+    for (size_t i = 0; i < classes->count; i++) {
+        if (reach_of(classes->list[i], prefix) == ALL)
+            return false;
+    }
+    return true;
+}
+
+/*
  * A freeze stops new grants of the keys below a prefix. To set or lift one, the
- * client must be an operator of every class whose jobs the freeze could stop.
+ * client must be an operator of every class that has a say in them.
  */
 bool hf_access_allows_freeze(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const struct hf_request *request = op->request;
-    bool is_reserved = false;
+    bool has_class = false;
 
     if (!op->core->options.in_arbiter || request->caller.sees_all)
         return true;
-    for (size_t i = 0; i < classes->count; i++)
-        if (reach_of(classes->list[i], request->key) == ALL)
-            is_reserved = true;
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
 
-        if ((is_reserved && reach_of(class, request->key) == NONE) ||
-            is_operator(op, class->name))
+        if (!has_say(classes, class, request->key))
+            continue;
+        has_class = true;
+        if (is_operator(op, class->name))
             continue;
         hf_op_fail(op, HF_ERR_DENIED,
                    "%s is not among the operators of class %s, which may lock "
@@ -476,7 +515,11 @@ bool hf_access_allows_freeze(struct hf_op *op)
                    display_name(&request->caller).text, class->name);
         return false;
     }
-    return true;
+    if (!has_class)
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "no class reserves these keys, and each reserves others; "
+                   "do this on a server, as root");
+    return has_class;
 }
 
 bool hf_access_is_fenced(const struct hf_op *op, const char *class_name)
@@ -665,56 +708,30 @@ static bool allows_owner(struct hf_op *op)
  * may retire any job, whatever the classes say, so that it can clean up after a
  * host or a class that no longer exists.
  */
-bool hf_access_may_retire_any(const struct hf_op *op)
-{
-    const struct hf_core_classes *classes = op->core->classes;
-    bool is_reserved = false, is_of_reserver = false, is_of_any = false;
-
-    if (!op->core->options.in_arbiter || op->request->caller.sees_all)
-        return true;
-    for (size_t i = 0; i < classes->count; i++) {
-        const struct hf_class *class = classes->list[i];
-        bool reserves = hf_names_match(class->reserves, op->request->key);
-
-        is_reserved |= reserves;
-        is_of_reserver |= reserves && is_operator(op, class->name);
-        is_of_any |= is_operator(op, class->name);
-    }
-    return is_reserved ? is_of_reserver : is_of_any;
-}
-
-/*
- * A client for which hf_access_may_retire_any is true always passes this check.
- * Any other client passes only if some class allows it to lock the key, and the
- * key is not below another identity's local/IDENTITY/.
- */
 bool hf_access_allows_forget(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const struct hf_request *request = op->request;
-    const char *names = request->caller.names ? request->caller.names : "";
-    bool is_reserved = false, is_allowed = false;
+    bool is_reserved = hf_core_is_reserved(classes, request->key);
 
     if (!hf_access_has_valid_key(op))
         return false;
-    if (hf_access_may_retire_any(op))
+    if (!op->core->options.in_arbiter || request->caller.sees_all ||
+        (hf_key_is_of_other(request->key, "nobody") &&
+         !hf_key_is_of_other(request->key, request->caller.identity)))
         return true;
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
 
-        if (!hf_names_match(class->reserves, request->key))
-            continue;
-        is_reserved = true;
-        is_allowed |= !class->allow[0] || hf_names_match(class->allow, names);
+        if ((is_reserved ? hf_names_match(class->reserves, request->key)
+                         : !class->reserves[0]) &&
+            is_operator(op, class->name))
+            return true;
     }
-    for (size_t i = 0; !is_reserved && i < classes->count; i++)
-        is_allowed |= !classes->list[i]->allow[0] ||
-                      hf_names_match(classes->list[i]->allow, names);
-    if (is_allowed)
-        return allows_owner(op);
     hf_op_fail(op, HF_ERR_DENIED,
-               "you may not lock this key, so you cannot retire its job; an "
-               "operator or root on the arbiter's socket can");
+               "%s is no operator of this job, nor is the job its own; ask an "
+               "operator, or do this on a server, as root",
+               display_name(&request->caller).text);
     return false;
 }
 

@@ -89,18 +89,14 @@ bool hf_access_allows_freeze(struct hf_op *op);
 bool hf_access_is_any_operator(const struct hf_op *op);
 
 /*
- * Check that the client may send a FORGET for its key. FORGET retires a job, so
- * that regular runs of it are no longer expected (op_expect.c). Unless
- * hf_access_may_retire_any is true, the caller must also check that the client
- * has run that job, or that the key is below the client's own local/IDENTITY/.
+ * Check that the client may retire the job of its key with FORGET. It must be
+ * root, an operator of a class that has a say in the key, or the identity in a
+ * key below local/IDENTITY/.
  */
 bool hf_access_allows_forget(struct hf_op *op);
 
-/*
- * Return whether the client is root, or an operator of a class that may lock
- * the key of the request. Always true outside an arbiter.
- */
-bool hf_access_may_retire_any(const struct hf_op *op);
+/* Return whether the client is root, or may lock with any class. */
+bool hf_access_may_use_a_class(const struct hf_op *op);
 
 /* In an arbiter: return whether the client has the right to lock `key` with
  * this class. */

@@ -77,6 +77,8 @@ static void start(struct hf_op *op)
                caller->uid != list->uid) {
         hf_op_fail(op, HF_ERR_DENIED,
                    "only root may send the list of another user");
+    } else if (!hf_access_may_use_a_class(op)) {
+        hf_op_fail(op, HF_ERR_DENIED, "you may not lock with any class");
     } else if (hf_seal_require_open(op)) {
         make_paths(op);
         hf_txn_begin(&op->txn);

@@ -75,23 +75,6 @@ static bool runs_job(const struct hf_op *op)
 }
 
 /*
- * Return whether the sender may retire the job with FORGET. It may in three
- * cases: hf_access_may_retire_any is true, the sender runs the job, or the key
- * is below local/IDENTITY/, where IDENTITY is the sender's own identity.
- *
- * The code for the third case only tests whether the key is below the
- * local/IDENTITY/ of any identity. (That is what hf_key_is_of_other returns for
- * the dummy name "nobody".) This is enough, because hf_access_allows_forget has
- * already refused the request if the key belongs to an identity other than the
- * sender's.
- */
-static bool may_forget(const struct hf_op *op)
-{
-    return hf_access_may_retire_any(op) || runs_job(op) ||
-           hf_key_is_of_other(op->request->key, "nobody");
-}
-
-/*
  * If this request must appear in the history, encode its action record.
  * `before` is the job's record before the change. Errors: NOMEM.
  */
@@ -130,7 +113,8 @@ static void start(struct hf_op *op)
         hf_op_fail(op, HF_ERR_USAGE, "every_ms must be from 1 s to 400 days");
         return;
     }
-    if (request->kind == HF_REQUEST_FORGET && !hf_access_allows_forget(op))
+    if (request->kind == HF_REQUEST_FORGET && !request->in.forget.evicts &&
+        !hf_access_allows_forget(op))
         return;
     if (!hf_seal_require_open(op))
         return;
@@ -209,12 +193,7 @@ static void forget(struct hf_op *op, const struct hf_job *job)
     const struct hf_request *request = op->request;
     bool is_held = is_hold_of_run(hold, &job->unfinished.run);
 
-    if (!may_forget(op)) {
-        hf_op_fail(op, HF_ERR_DENIED,
-                   "%s did not have the last run of this job; retire it from "
-                   "the host that had, or ask an operator",
-                   request->caller.identity);
-    } else if (request->in.forget.dry_run) {
+    if (request->in.forget.dry_run) {
         hf_op_finish(op, HF_ANSWER_DONE);
     } else if (is_held && !op->core->options.in_arbiter) {
         op->state = CHECK_LEASE;
