@@ -7,32 +7,6 @@
 #include <stdlib.h>
 
 #define POLL_EVERY hf_duration_ms(2000)
-/* A shorter outage, such as an election, cannot make a host seem silent. */
-#define OUTAGE hf_duration_ms(60000)
-
-/* A store that is full answers the poll, but takes no list from a host. */
-static bool is_serving(const struct job_poll *poll, struct hf_service *service)
-{
-    const struct hf_store_status *status =
-        hf_service_store(service)->traits.status;
-
-    return !poll->failures && !poll->problems.is_sealed &&
-           !(status && status->no_grants[0]);
-}
-
-/* Return how long the store has served, which is never 0. A time without polls
- * is an outage too, because this arbiter was suspended then. */
-static struct hf_duration update_service_time(struct job_poll *poll,
-                                              struct hf_service *service,
-                                              struct hf_time now)
-{
-    if (!poll->problems.now_ms ||
-        hf_time_since(now, poll->served_at).ns >= OUTAGE.ns)
-        poll->serving_since = now;
-    if (is_serving(poll, service))
-        poll->served_at = now;
-    return hf_duration_max(hf_time_since(now, poll->serving_since), POLL_EVERY);
-}
 
 void job_poll_tick(struct job_poll *poll, struct hf_service *service,
                    const struct arbiter_context *context)
@@ -42,12 +16,10 @@ void job_poll_tick(struct job_poll *poll, struct hf_service *service,
     poll->request = (struct hf_request){
         .kind = HF_REQUEST_JOB_LIST,
         .caller = {.identity = "arbiter", .sees_all = true},
-        .in.jobs.limit = JOB_POLL_MAX,
+        .in.jobs = {.limit = JOB_POLL_MAX, .is_poll = true},
     };
     memcpy(poll->request.in.jobs.states, hf_job_problems,
            strlen(hf_job_problems));
-    poll->request.in.jobs.served_for =
-        update_service_time(poll, service, context->now);
     poll->is_submitted = true;
     poll->next_at = hf_time_add(context->now, POLL_EVERY);
     hf_service_submit(service, &poll->request, context->now, context->wall);

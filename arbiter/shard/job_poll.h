@@ -20,10 +20,6 @@ struct job_poll {
      * store cannot be read, so that an outage ends no alert. */
     struct hf_jobs_out problems;
     unsigned int failures; /* how many polls have failed since that answer */
-    /* The last poll that the store has served, and the end of its last outage.
-     */
-    struct hf_time served_at;
-    struct hf_time serving_since;
     struct hf_request request;
     bool is_submitted;
     struct hf_time next_at;

@@ -27,6 +27,7 @@ static void (*const performers[ACTION_EXIT + 1])(struct run *) = {
     [ACTION_REPORT_WAITING_FOR_SLOT] = run_report_waiting_for_slot,
     [ACTION_REPORT_PLACE_LOST] = run_report_place_lost,
     [ACTION_REPORT_RETRY] = run_report_retry,
+    [ACTION_REPORT_DELAY] = run_report_delay,
     [ACTION_REPORT_SIGNAL] = run_report_signal,
     [ACTION_REPORT_BUSY] = run_report_busy,
     [ACTION_SEND_EXPECT] = run_send_expect,

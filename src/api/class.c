@@ -31,7 +31,7 @@ const struct hf_class *hf_class_built_in(const char *name)
 
 bool hf_class_has_default_period(const struct hf_class *class)
 {
-    return !class->once_per_ms && strcmp(class->name, hf_class_batch.name) == 0;
+    return class->fleet && !class->once_per_ms;
 }
 
 /*

@@ -170,6 +170,7 @@ static const struct hf_field DESCRIBE_out[] = {
     MEMBER("shared", out.rules.shared, BOOL, OPTIONAL),
     MEMBER("fails_open", out.rules.fails_open, BOOL, OPTIONAL),
     MEMBER("fenced", out.rules.fenced, BOOL, OPTIONAL),
+    MEMBER("fleet", out.rules.fleet, BOOL, OPTIONAL),
     MEMBER("key", out.rules.key, TEXT, OPTIONAL),
     MEMBER("digest", out.rules.digest, U32, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,

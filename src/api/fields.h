@@ -104,6 +104,8 @@ extern const struct hf_field hf_policy_head_fields[];
         HF_FIELD_AS(prefix "period_ms", type, at period_ms, I64, OPTIONAL),    \
         HF_FIELD_AS(prefix "period_start_ms", type, at period_start_ms, I64,   \
                     OPTIONAL),                                                 \
+        HF_FIELD_AS(prefix "scheduled_ms", type, at scheduled_ms, I64,         \
+                    OPTIONAL),                                                 \
         HF_FIELD_AS(prefix "until_success", type, at until_success, BOOL,      \
                     OPTIONAL),                                                 \
         HF_FIELD_AS(prefix "may_repeat", type, at may_repeat, BOOL, OPTIONAL), \

@@ -68,6 +68,9 @@ struct hf_job_run {
      * HF_CRON_CATCH_UP_MS. */
     int64_t period_ms;
     int64_t period_start_ms;
+    /* For a run that an outage has delayed: the time for which cron started it.
+     * It is a duplicate if any run has started since. Otherwise 0. */
+    int64_t scheduled_ms;
     /* Only a run that has succeeded uses up the period. Without a period: a
      * success of this run counts for the runs that have one. */
     bool until_success;

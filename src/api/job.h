@@ -128,9 +128,9 @@ struct hf_job_query {
     char after[HF_KEY_SIZE]; /* the last key of the previous page */
     /* The most jobs in the answer; 0 means HF_JOBS_PAGE. Not on the wire. */
     uint32_t limit;
-    /* Set by an arbiter's own poll: how long the store has served without an
-     * outage; see core/cron/cron_expiry.h. Not on the wire. */
-    struct hf_duration served_for;
+    /* This is an arbiter's own poll; see core/cron/cron_expiry.h. Not on the
+     * wire. */
+    bool is_poll;
     /* Without an arbiter: the jobs of this machine's crontabs, of any number
      * and with their since_ms, or NULL. Not on the wire. */
     const struct hf_cron_list *crontabs;

@@ -299,7 +299,8 @@ struct hf_holder hf_holder_of_start(const struct hf_job_start *start)
 {
     struct hf_holder who = {.pid = start->pid,
                             .uid = start->uid,
-                            .since_wall_ms = start->run.started_ms};
+                            .since_wall_ms = start->run.started_ms,
+                            .run.started_ms = start->run.started_ms};
 
     memcpy(who.identity, start->identity, sizeof(who.identity));
     memcpy(who.host, start->host, sizeof(who.host));

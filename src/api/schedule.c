@@ -275,14 +275,17 @@ int64_t hf_schedule_next(const char *schedule, const struct hf_zone *zone,
                                      : first * HF_PERIOD_MINUTE;
 }
 
-int64_t hf_schedule_last(const char *schedule, const struct hf_zone *zone,
-                         int64_t now_ms)
+struct hf_schedule_times hf_schedule_around(const char *schedule,
+                                            const struct hf_zone *zone,
+                                            int64_t now_ms)
 {
-    int64_t last_ms = 0;
+    struct hf_schedule_times times = {
+        .next_ms =
+            hf_schedule_next(schedule, zone, now_ms - HF_CRON_CATCH_UP_MS)};
 
-    for (int64_t at_ms =
-             hf_schedule_next(schedule, zone, now_ms - HF_CRON_CATCH_UP_MS);
-         at_ms <= now_ms; at_ms = hf_schedule_next(schedule, zone, at_ms))
-        last_ms = at_ms;
-    return last_ms;
+    while (times.next_ms <= now_ms) {
+        times.last_ms = times.next_ms;
+        times.next_ms = hf_schedule_next(schedule, zone, times.last_ms);
+    }
+    return times;
 }

@@ -31,9 +31,15 @@ uint64_t hf_schedule_digest(const char *schedule);
 int64_t hf_schedule_next(const char *schedule, const struct hf_zone *zone,
                          int64_t after_ms);
 
-/* Return the last scheduled time up to `now_ms`, or 0 if there is none within
- * HF_CRON_CATCH_UP_MS. */
-int64_t hf_schedule_last(const char *schedule, const struct hf_zone *zone,
-                         int64_t now_ms);
+/* The scheduled times around a moment. */
+struct hf_schedule_times {
+    int64_t last_ms; /* 0 if there is none within HF_CRON_CATCH_UP_MS */
+    int64_t next_ms; /* as from hf_schedule_next */
+};
+
+/* Return the last scheduled time up to `now_ms`, and the first after it. */
+struct hf_schedule_times hf_schedule_around(const char *schedule,
+                                            const struct hf_zone *zone,
+                                            int64_t now_ms);
 
 #endif

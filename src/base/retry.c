@@ -9,8 +9,7 @@ enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
 /* How many attempts at least must fit into the timeout of a request. */
 enum { ATTEMPTS_MIN = 3, RENEWAL_ATTEMPTS_MIN = 8 };
 
-/* Return a number from 0 to `limit` - 1, and advance *random. */
-static int64_t random_below(int64_t limit, uint64_t *random)
+int64_t hf_random_below(int64_t limit, uint64_t *random)
 {
     /* This is a linear congruential generator, so only its high bits are
      * used. */
@@ -26,7 +25,7 @@ struct hf_duration hf_retry_backoff(size_t rounds, uint64_t *random)
         ms *= 2;
     if (ms > BACKOFF_MOST_MS)
         ms = BACKOFF_MOST_MS;
-    return hf_duration_ms(ms - random_below(ms / 2, random));
+    return hf_duration_ms(ms - hf_random_below(ms / 2, random));
 }
 
 void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
@@ -105,9 +104,11 @@ static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
     struct hf_duration delay = plan->hedge_after;
     struct hf_duration share = {plan->timeout.ns / HF_RETRY_SLOTS};
 
-    if (delay.ns == HF_DURATION_FOREVER.ns)
+    if (delay.ns == HF_DURATION_FOREVER.ns ||
+        (plan->is_one_round && retry->sent >= retry->endpoints->count))
         return HF_TIME_NEVER;
-    delay.ns -= delay.ns / 1000 * random_below(250, &retry->endpoints->random);
+    delay.ns -=
+        delay.ns / 1000 * hf_random_below(250, &retry->endpoints->random);
     delay.ns *= count_silent(retry);
     delay = hf_duration_min(delay, longest_delay(retry));
     if (retry->sent >= retry->endpoints->count)
@@ -178,7 +179,7 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
     }
     last = hf_time_max(hf_time_add(retry->failed_at, retry->plan.retry_for),
                        hf_time_add(retry->began_at, retry->plan.wait));
-    if (hf_time_reached(last, now)) {
+    if (retry->plan.is_one_round || hf_time_reached(last, now)) {
         retry->give_up_at = now;
         return;
     }

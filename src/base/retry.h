@@ -55,6 +55,8 @@ struct hf_retry_plan {
      * parallel. The delay is shorter if `timeout` requires that.
      * HF_DURATION_FOREVER allows only one attempt at a time. */
     struct hf_duration hedge_after;
+    /* Try each address only once, whatever becomes of the attempts. */
+    bool is_one_round;
     /* Fit more attempts into `timeout`, because a lock depends on it. */
     bool is_renewal;
     /* Keep trying for at least this long, whatever happens. */
@@ -131,5 +133,8 @@ void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now);
  * *random.
  */
 struct hf_duration hf_retry_backoff(size_t rounds, uint64_t *random);
+
+/* Return a number from 0 to `limit` - 1, and advance *random. */
+int64_t hf_random_below(int64_t limit, uint64_t *random);
 
 #endif

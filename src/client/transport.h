@@ -78,6 +78,9 @@ struct hf_transport {
      * `needed_by` fails 5 s after this time or after it was submitted,
      * whichever is later. */
     struct hf_time wait_until;
+    /* The owner has a back-off of its own for an outage. So DESCRIBE, the first
+     * request of a session, tries each arbiter only once. */
+    bool owner_retries;
 };
 
 /* Return whether the service behind the transport has this feature. */

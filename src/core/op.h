@@ -22,6 +22,7 @@
 #include "base/timers.h"
 #include "core/access/quota.h"
 #include "core/core.h"
+#include "core/cron/cron_expiry.h"
 #include "core/epoch/seal.h"
 #include "core/job/job_index.h"
 #include "core/job/job_store.h"
@@ -407,7 +408,7 @@ struct hf_core {
     struct hf_memo memo;
     struct hf_job_index jobs;
     struct hf_lost_shares lost_shares;
-    struct hf_time cron_expiry_at; /* No expiry pass starts before this time. */
+    struct hf_cron_expiry cron_expiry;
     struct {
         bool is_running;
         struct hf_time next_at;    /* No sweep starts before this time. */

@@ -22,7 +22,7 @@ static void check_job(struct hf_cron_job *job, const struct hf_zone *zone)
 
     must(!hf_cron_list_mistake(&list));
     must(hf_schedule_next(job->schedule, zone, NOW_MS) > NOW_MS);
-    must(hf_schedule_last(job->schedule, zone, NOW_MS) <= NOW_MS);
+    must(hf_schedule_around(job->schedule, zone, NOW_MS).last_ms <= NOW_MS);
     must(!job->period_ms ||
          hf_zone_period_end(zone, job->period_ms, NOW_MS) > NOW_MS);
 }
@@ -38,6 +38,28 @@ static void check_proposal(const char *command, const char *schedule)
     (void)exit_status_is_replaced(command);
 }
 
+/* A store that knows only the built-in classes. */
+static struct hf_request *described;
+
+static void describe(struct hf_transport *transport, struct hf_request *request,
+                     struct hf_time now, struct hf_wall wall)
+{
+    const struct hf_class *class = hf_class_built_in(request->class_name);
+
+    (void)transport, (void)now, (void)wall;
+    must(!hf_class_check_name(request->class_name, NULL));
+    request->out.rules = class ? *class : hf_class_batch;
+    request->answer = HF_ANSWER_DONE;
+    described = request;
+}
+
+static struct hf_request *answer(struct hf_transport *transport,
+                                 struct hf_time now, struct hf_wall wall)
+{
+    (void)transport, (void)now, (void)wall;
+    return described;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct account account = {
@@ -48,7 +70,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                               .user = "app",
                               .is_debian = size % 2};
     const struct cron_host host = {&crontab, &account};
-    struct user_jobs jobs = {.uid = account.uid};
+    static const struct hf_transport_ops ops = {.submit = describe,
+                                                .next = answer};
+    struct hf_transport store = {.ops = &ops};
+    struct hf_sys sys;
+    struct user_jobs jobs = {
+        .uid = account.uid, .sys = &sys, .transport = &store};
+    struct user_jobs without_store = {.uid = account.uid};
     struct hf_error error;
     struct hf_zone zone;
 
@@ -60,6 +88,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (crontab.lines[i].command)
             check_proposal(crontab.lines[i].command, crontab.lines[i].schedule);
     }
+    hf_sys_init_real(&sys);
+    must(!user_jobs_find(&without_store, &host, &error));
+    user_jobs_clear(&without_store);
     must(!user_jobs_find(&jobs, &host, &error));
     for (size_t i = 0; i < jobs.count; i++)
         check_job(&jobs.jobs[i], &zone);

@@ -12,7 +12,7 @@
 enum { DAY = 24 * 60 };
 
 static struct load load;
-static int64_t served_minutes;
+static const char *schedule = "@yearly";
 /* The key that each of two hosts lists, "" for none, or NULL if it is dead. */
 static const char *listed[2];
 
@@ -29,7 +29,7 @@ static void call(struct hf_request *request)
 
 static void sync_host(int host)
 {
-    struct hf_cron_job job = {.class_name = "batch", .schedule = "@yearly"};
+    struct hf_cron_job job = {.class_name = "batch"};
     struct hf_request sync = {.kind = HF_REQUEST_CRON_SYNC,
                               .in.cron = {.parts = 1,
                                           .zone = "0+0",
@@ -37,25 +37,36 @@ static void sync_host(int host)
                                           .job_count = *listed[host] != '\0'}};
 
     snprintf(sync.in.cron.host, HF_HOST_SIZE, "host%d", host);
+    snprintf(job.schedule, sizeof(job.schedule), "%s", schedule);
     snprintf(job.key, sizeof(job.key), "%s", listed[host]);
     call(&sync);
+}
+
+static void wait_ms(int64_t ms)
+{
+    load_pass(&load, hf_duration_ms(ms));
+    load.wall.ns += hf_duration_ms(ms).ns;
+}
+
+static void poll_and_wait(void)
+{
+    struct hf_request poll = {.kind = HF_REQUEST_JOB_LIST,
+                              .in.jobs.is_poll = true};
+
+    call(&poll);
+    hf_request_clear(&poll);
+    wait_ms(HF_PERIOD_MINUTE / 2);
 }
 
 static void pass(int minutes)
 {
     while (minutes--) {
-        struct hf_request poll = {.kind = HF_REQUEST_JOB_LIST,
-                                  .in.jobs.served_for = hf_duration_ms(
-                                      ++served_minutes * HF_PERIOD_MINUTE)};
-
+        poll_and_wait();
         for (int host = 0; host < 2; host++) {
             if (listed[host])
                 sync_host(host);
         }
-        call(&poll);
-        hf_request_clear(&poll);
-        load_pass(&load, hf_duration_ms(HF_PERIOD_MINUTE));
-        load.wall.ns += hf_duration_ms(HF_PERIOD_MINUTE).ns;
+        poll_and_wait();
     }
 }
 
@@ -79,7 +90,6 @@ static void check(enum hf_job_state state, size_t live, size_t silent)
 static void begin(const char *key)
 {
     load_open_arbiter(&load);
-    served_minutes = DAY;
     listed[0] = key;
     listed[1] = NULL;
     pass(20);
@@ -140,11 +150,30 @@ static void neither_an_outage_nor_a_step_of_the_clock_counts(void **state)
     listed[0] = NULL;
     load.wall.ns += hf_duration_ms(2 * HF_PERIOD_DAY).ns;
     pass(10);
-    served_minutes = 0;
+    wait_ms(HF_PERIOD_MINUTE);
     pass(14);
     check(HF_JOB_NEW, 1, 0);
-    pass(1);
+    pass(2);
     check(HF_JOB_NEW, 0, 1);
+    load_close(&load);
+}
+
+static void
+after_an_outage_a_job_has_two_minutes_but_an_alarm_stays(void **state)
+{
+    (void)state;
+    begin(FLEET_KEY);
+    schedule = "* * * * *";
+    pass(1);
+    wait_ms(20 * HF_PERIOD_MINUTE);
+    check(HF_JOB_NEW, 1, 0);
+    pass(1);
+    check(HF_JOB_NEW, 1, 0);
+    pass(2);
+    check(HF_JOB_OVERDUE, 1, 0);
+    wait_ms(20 * HF_PERIOD_MINUTE);
+    check(HF_JOB_OVERDUE, 1, 0);
+    schedule = "@yearly";
     load_close(&load);
 }
 
@@ -155,6 +184,8 @@ int main(void)
         cmocka_unit_test(a_dead_host_takes_only_its_own_jobs_with_it),
         cmocka_unit_test(a_renamed_host_keeps_its_jobs),
         cmocka_unit_test(neither_an_outage_nor_a_step_of_the_clock_counts),
+        cmocka_unit_test(
+            after_an_outage_a_job_has_two_minutes_but_an_alarm_stays),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,13 +11,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/utsname.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/escape.h"
@@ -32,6 +31,7 @@
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/crontab/user_jobs.h"
+#include "subprocess/child.h"
 
 enum {
     /* Under cron we wait, because the jobs of all hosts start with the minute.
@@ -41,7 +41,16 @@ enum {
     /* The room for jobs in the record of a list, and what a job needs there
        besides its texts. */
     LIST_BYTES = HF_STORE_VALUE_BYTES_MAX - 2500,
-    JOB_BYTES = 150
+    JOB_BYTES = 150,
+    /* A user can stop or block the process that runs with that user's rights.
+     */
+    USER_LIMIT_S = 15
+};
+
+/* What was last sent, in memory that we share with our children. */
+struct sent {
+    size_t count;
+    char problem[HF_NOTE_SIZE];
 };
 
 struct sync {
@@ -49,6 +58,7 @@ struct sync {
     struct host_jobs all;      /* found without the store */
     struct hf_cron_list empty; /* what all lists of this host have in common */
     bool is_by_cron;
+    struct sent *sent;
 };
 
 /* ---- the schedule files -------------------------------------------------- */
@@ -88,13 +98,9 @@ static int write_schedule_file(const struct sync *sync,
     struct hf_buf text = HF_BUF_INIT(HF_SCHEDULE_FILE_MAX);
     int errnum;
 
-    (void)hf_buf_printf(&text, "%s\n", sync->empty.zone);
-    for (size_t i = 0; i < jobs->count; i++) {
-        if (strcmp(jobs->jobs[i].class_name, hf_class_batch.name) == 0 &&
-            !jobs->origins[i].line->crontab->why_ignored[0])
-            (void)hf_buf_printf(&text, "%s %s\n", jobs->jobs[i].key,
-                                jobs->jobs[i].schedule);
-    }
+    text.failed = jobs->schedules.failed;
+    (void)hf_buf_printf(&text, "%s\n%s", sync->empty.zone,
+                        jobs->schedules.size ? jobs->schedules.data : "");
     errnum = write_for_user(jobs->uid, &text);
     hf_buf_clear(&text);
     if (!errnum)
@@ -144,21 +150,21 @@ static bool fits_into_parts(const struct user_jobs *jobs,
     return true;
 }
 
-static void print_sent(const struct sync *sync, const char *user,
-                       const struct user_jobs *jobs)
+static void print_sent(const struct sync *sync, const char *user)
 {
+    const struct sent *sent = sync->sent;
     struct hf_json json;
 
     if (sync->ctl->options.is_json) {
-        lockctl_begin_json(sync->ctl, &json);
+        hf_json_begin_line(&json, &sync->ctl->out);
         hf_json_text(&json, "user", user);
-        hf_json_u64(&json, "jobs", jobs->count);
-        hf_json_text(&json, "problem", jobs->problem);
+        hf_json_u64(&json, "jobs", sent->count);
+        hf_json_text(&json, "problem", sent->problem);
         (void)hf_json_end_line(&json);
     } else if (!sync->is_by_cron) {
         hf_escape_line(&sync->ctl->out, "listed %zu job%s of %s%s%s",
-                       jobs->count, jobs->count == 1 ? "" : "s", user,
-                       jobs->problem[0] ? "; " : "", jobs->problem);
+                       sent->count, sent->count == 1 ? "" : "s", user,
+                       sent->problem[0] ? "; " : "", sent->problem);
     }
 }
 
@@ -192,8 +198,8 @@ static enum hf_err send_lists(const struct sync *sync, const char *user,
         list->more_problems = 0;
     }
     free(list->jobs);
-    if (!err)
-        print_sent(sync, user, jobs);
+    sync->sent->count = jobs->count;
+    memcpy(sync->sent->problem, jobs->problem, sizeof(jobs->problem));
     return err;
 }
 
@@ -210,84 +216,69 @@ static int send_no_jobs(const struct sync *sync, uid_t uid, const char *problem)
     if (lockctl_open(sync->ctl, false, &error) ||
         send_lists(sync, hf_user_name(uid).text, &none, &error))
         status = lockctl_fail(&error);
+    else
+        print_sent(sync, hf_user_name(uid).text);
     lockctl_close(sync->ctl);
     return status;
 }
 
-/* Sends the jobs of the user that we are. */
-static int send_own_jobs(const struct sync *sync, const char *user)
-{
-    struct hf_error error;
-    enum hf_err err = lockctl_open(sync->ctl, false, &error);
-    struct user_jobs jobs = user_jobs_model(sync->ctl);
+/* The jobs of one user. */
+struct sending {
+    const struct sync *sync;
+    const struct account *account; /* NULL for root */
+};
 
+/* Sends the jobs with the rights of their user, which it keeps for good. */
+static enum hf_err send_as_user(const void *argument, struct hf_error *error)
+{
+    const struct sending *sending = argument;
+    const struct account *account = sending->account;
+    struct lockctl *ctl = sending->sync->ctl;
+    struct user_jobs jobs;
+    enum hf_err err;
+
+    if (account && account_become(account, error))
+        return error->code;
+    err = lockctl_open(ctl, false, error);
+    jobs = user_jobs_model(ctl);
     jobs.uid = geteuid();
     if (!err)
-        err = user_jobs_find(&jobs, &sync->all.host, &error);
+        err = user_jobs_find(&jobs, &sending->sync->all.host, error);
     if (!err)
-        err = send_lists(sync, user, &jobs, &error);
+        err = send_lists(sending->sync, account ? account->name : "root", &jobs,
+                         error);
     user_jobs_clear(&jobs);
-    lockctl_close(sync->ctl);
-    return err ? lockctl_failf(err, "the jobs of %s are not listed: %s", user,
-                               error.text)
-               : 0;
-}
-
-/* The user may stop the child, which must not hold up the lists of others. */
-static int wait_for_child(pid_t pid, const char *user)
-{
-    int status;
-
-    while (waitpid(pid, &status, WUNTRACED) == pid) {
-        if (WIFEXITED(status))
-            return WEXITSTATUS(status);
-        if (WIFSTOPPED(status))
-            (void)kill(pid, SIGKILL);
-    }
-    return lockctl_failf(
-        HF_ERR_INTERNAL,
-        "a signal has ended the process that lists the jobs of %s", user);
-}
-
-static int send_as_user(const struct sync *sync, const struct account *account)
-{
-    struct hf_error error;
-    pid_t pid = fork();
-    int status;
-
-    if (pid < 0)
-        return lockctl_failf(HF_ERR_UNAVAILABLE, "cannot create a process: %s",
-                             strerror(errno));
-    if (pid == 0) {
-        hf_buf_reset(&sync->ctl->out);
-        status = account_become(account, &error)
-                     ? lockctl_fail(&error)
-                     : send_own_jobs(sync, account->name);
-        (void)lockctl_flush(sync->ctl);
-        _exit(status);
-    }
-    status = wait_for_child(pid, account->name);
-    /* The user's jobs fail in the same way, and only root can say so. */
-    if (status == hf_err_status(HF_ERR_CONFIG) ||
-        status == hf_err_status(HF_ERR_DENIED))
-        (void)send_no_jobs(
-            sync, account->uid,
-            phrase_of(
-                "the lines of %s cannot run, because that user cannot use the "
-                "arbiters; is it in the group " HF_CREDENTIALS_GROUP "?",
-                account->name)
-                .text);
-    return status;
+    lockctl_close(ctl);
+    return err;
 }
 
 static int send_jobs(const struct sync *sync, uid_t uid)
 {
-    for (const struct account *account = sync->all.host.accounts;
-         uid && account; account = account->next) {
-        if (account->uid == uid)
-            return send_as_user(sync, account);
-    }
-    return send_own_jobs(sync, "root");
+    struct sending sending = {sync, uid ? sync->all.host.accounts : NULL};
+    struct hf_error error;
+    const char *user;
+    enum hf_err err;
+
+    while (sending.account && sending.account->uid != uid)
+        sending.account = sending.account->next;
+    user = sending.account ? sending.account->name : "root";
+    err = uid ? child_call(send_as_user, &sending,
+                           "the process that lists them", USER_LIMIT_S, &error)
+              : send_as_user(&sending, &error);
+    if (!err)
+        print_sent(sync, user);
+    /* The user's jobs fail in the same way, and only root can say so. */
+    if (uid && (err == HF_ERR_CONFIG || err == HF_ERR_DENIED))
+        (void)send_no_jobs(
+            sync, uid,
+            phrase_of(
+                "the lines of %s cannot run, because that user cannot use the "
+                "arbiters; is it in the group " HF_LOCK_GROUP "?",
+                user)
+                .text);
+    return err ? lockctl_failf(err, "the jobs of %s are not listed: %s", user,
+                               error.text)
+               : 0;
 }
 
 static bool has_list(const struct user_jobs *jobs)
@@ -398,11 +389,16 @@ int lockctl_cron_sync(struct lockctl *ctl)
             "cron sync reads the crontabs of all users; run it as root");
     if (!hf_store_is_remote(&ctl->sys, ctl->options.store))
         return explain_no_arbiter(&sync);
+    sync.sent = mmap(NULL, sizeof(*sync.sent), PROT_READ | PROT_WRITE,
+                     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (sync.sent == MAP_FAILED)
+        return lockctl_failf(HF_ERR_NOMEM, "out of memory for the lists");
     if (host_jobs_read(&sync.all, &model, &error) ||
         describe_host(&ctl->sys, &sync.empty, &error))
         status = lockctl_fail(&error);
     else
         status = sync_all(&sync);
     host_jobs_clear(&sync.all);
+    (void)munmap(sync.sent, sizeof(*sync.sent));
     return status;
 }

@@ -121,8 +121,8 @@ static enum line_call_kind read_plain_call(const char *command,
     const struct lockrun_options *options = &to->call.options;
     struct shell_words *words = &to->call.words;
     struct shell_scan start = {.rest = command};
-    size_t literal_count;
-    struct hf_opts opts;
+    size_t literal_count, first;
+    struct hf_opts opts = {.operand_count = 0};
     enum hf_err err;
 
     to->is_conditional = !skip_to_lockrun(&start, to->folder);
@@ -133,10 +133,11 @@ static enum line_call_kind read_plain_call(const char *command,
     if (literal_count == words->count)
         return err ? LINE_CALL_REFUSED : LINE_CALL_KNOWN;
     /* With --key, it does not matter what the command is. */
-    if (!err && options->key &&
-        literal_count + (options->line ? 1 : (size_t)opts.operand_count) >=
-            words->count)
+    first = words->count - (options->line ? 1 : (size_t)opts.operand_count);
+    if (!err && options->key && literal_count >= first) {
+        to->known_words = literal_count - first;
         return LINE_CALL_KNOWN;
+    }
     return unknown(to, "the shell computes arguments of lockrun");
 }
 
@@ -150,6 +151,7 @@ enum line_call_kind line_call_read(const struct crontab_line *line,
     bool is_piped_into;
 
     to->is_conditional = false;
+    to->known_words = SIZE_MAX;
     to->call.words = (struct shell_words){.count = 0};
     if (strnlen(line->command, LINE_BYTES_MAX) +
                 strnlen(settings->options, LINE_BYTES_MAX) >=

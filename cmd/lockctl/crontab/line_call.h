@@ -24,6 +24,9 @@ struct line_call {
     struct shell_call call;
     char folder[PATH_MAX];  /* lockrun's working directory */
     char program[PATH_MAX]; /* the command, made absolute */
+    /* For KNOWN: how many words of the command come before one that the shell
+     * computes, or SIZE_MAX. */
+    size_t known_words;
     /* For KNOWN: other commands come first, which may skip the call or change
      * its key. `why` says so. */
     bool is_conditional;

@@ -17,9 +17,8 @@ enum { SYNC_LATE_S = 15 * 60 };
 struct search {
     const struct user_jobs *model;
     unsigned count;
-    /* These findings are reported once for each crontab. */
+    /* That cron ignores a crontab is reported only once. */
     const struct crontab *last_ignored;
-    const struct crontab *last_unnamed;
 };
 
 static void report(const struct search *search, const struct crontab_line *line,
@@ -49,76 +48,25 @@ static bool goes_on_without_lock(struct shell_scan scan)
     return false;
 }
 
-/* What the options of a call of lockrun say about its lock. */
-struct lock {
-    /* The values of --class, --key and --store as they are written, or "". */
-    char class_name[64];
-    char key[128];
-    char store[128];
-};
-
-/* If the current word is the option `name`, copies its value. */
-static void read_option(struct shell_scan *scan, const char *name, char *value,
-                        size_t size)
-{
-    size_t skip = strlen(name);
-
-    if (!hf_begins_with(scan->text, name))
-        return;
-    if (scan->text[skip] == '=')
-        skip++;
-    else if (scan->size == skip && shell_scan_next(scan))
-        skip = 0;
-    else
-        return;
-    snprintf(value, size, "%.*s", (int)(scan->size - skip), scan->text + skip);
-}
-
-static struct lock read_lock(const char *options)
+/* Whether the options of a call of lockrun include `name`. */
+static bool has_option(const char *options, const char *name)
 {
     struct shell_scan scan = {.rest = options};
-    struct lock lock = {.key = ""};
+    size_t size = strlen(name);
 
     while (shell_scan_next(&scan) && scan.kind != SHELL_SEPARATOR &&
            !shell_scan_is(&scan, "--")) {
-        read_option(&scan, "--class", lock.class_name, sizeof(lock.class_name));
-        read_option(&scan, "--key", lock.key, sizeof(lock.key));
-        read_option(&scan, "--store", lock.store, sizeof(lock.store));
+        if (hf_begins_with(scan.text, name) &&
+            (scan.size == size || scan.text[size] == '='))
+            return true;
     }
-    return lock;
-}
-
-static bool is_for_fleet(const char *options)
-{
-    struct lock lock = read_lock(options);
-
-    return !lock.store[0] &&
-           (lock.key[0] || strcmp(lock.class_name, "batch") == 0);
-}
-
-bool cron_line_is_for_fleet(const struct crontab_line *line)
-{
-    struct shell_scan scan = {.rest = line->command};
-    bool is_piped_into;
-
-    return (line->settings.has_lockrun_as_shell &&
-            is_for_fleet(line->settings.options)) ||
-           (line_call_find(&scan, &is_piped_into) && is_for_fleet(scan.rest));
-}
-
-/* An inner lockrun with --key is how different jobs exclude each other. */
-static bool is_inner_lock(const char *options)
-{
-    struct lock lock = read_lock(options);
-
-    return lock.key[0] && strcmp(lock.class_name, "batch") != 0;
+    return false;
 }
 
 static void check_crontab(struct search *search,
                           const struct crontab_line *line)
 {
     const struct crontab *crontab = line->crontab;
-    char name[JOB_NAME_SIZE];
 
     if (crontab->why_ignored[0] && search->last_ignored != crontab) {
         search->last_ignored = crontab;
@@ -128,17 +76,6 @@ static void check_crontab(struct search *search,
                    .text,
                "correct that, or move the file away");
     }
-    if (line->settings.has_lockrun_as_shell &&
-        search->last_unnamed != crontab &&
-        !read_lock(line->settings.options).key[0] &&
-        !crontab_is_at_reboot(line) &&
-        !job_name_read(line->command, name, NULL) && !name[0]) {
-        search->last_unnamed = crontab;
-        report(search, line,
-               "the line has no name, so an edit will make it another job",
-               "end each line with # job: NAME; lockctl cron convert proposes "
-               "names");
-    }
 }
 
 static void check_line(struct search *search, const struct crontab_line *line)
@@ -147,7 +84,7 @@ static void check_line(struct search *search, const struct crontab_line *line)
     bool is_piped_into;
     bool calls = line_call_find(&scan, &is_piped_into);
     bool is_whole = line->settings.has_lockrun_as_shell;
-    const struct lock whole = read_lock(line->settings.options);
+    const char *options = line->settings.options;
     const struct {
         bool applies;
         const char *found;
@@ -158,8 +95,8 @@ static void check_line(struct search *search, const struct crontab_line *line)
          "even if the job is skipped",
          "lock the whole line, with the full path of lockrun as SHELL or with "
          "lockrun -c 'LINE'"},
-        {is_whole && line->settings.options[0] && !whole.class_name[0] &&
-             !whole.key[0],
+        {is_whole && *options && !has_option(options, "--class") &&
+             !has_option(options, "--key"),
          "LOCKRUN_OPTIONS names no class, so the line runs on each host",
          "each LOCKRUN_OPTIONS= replaces the last; add --class=batch or "
          "--class=default"},
@@ -176,7 +113,9 @@ static void check_line(struct search *search, const struct crontab_line *line)
          "an @reboot line is below SHELL=lockrun, so it may be skipped or keep "
          "its lock",
          "move it above SHELL="},
-        {is_whole && calls && !is_inner_lock(scan.rest),
+        /* An inner lockrun with --key is how different jobs exclude each other.
+         */
+        {is_whole && calls && !has_option(scan.rest, "--key"),
          "the line calls lockrun below SHELL=lockrun, so it takes two locks",
          "move it above SHELL="},
         {!is_whole && line->settings.options[0] && !calls &&

@@ -13,8 +13,4 @@
 enum hf_err cron_find_mistakes(const struct user_jobs *model, unsigned *count,
                                struct hf_error *error);
 
-/* Returns whether the line plainly takes a lock that all hosts of an arbiter
- * share: it has the class batch or names its key, and names no store. */
-bool cron_line_is_for_fleet(const struct crontab_line *line);
-
 #endif

@@ -2,6 +2,7 @@
 /* Derives the jobs of users from their crontabs; see user_jobs.h. */
 #include "cmd/lockctl/crontab/user_jobs.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 #include "base/array.h"
 #include "base/utf8.h"
 #include "client/call.h"
+#include "client/job/cron.h"
 #include "client/open.h"
 #include "cmd/lockctl/crontab/line_call.h"
 #include "cmd/lockrun/options/job_key.h"
@@ -94,8 +96,7 @@ static bool uses_our_store(const struct search *search)
            !differs(settings->config, hf_config_file());
 }
 
-/* Gets the class of the line. Errors: NOT_HELD if only the store could tell;
- * those of hf_call. */
+/* Gets the class of the line. Errors: those of hf_call. */
 static enum hf_err find_class(struct search *search, struct hf_error *error)
 {
     const char *name = search->call.call.options.class_name;
@@ -104,12 +105,6 @@ static enum hf_err find_class(struct search *search, struct hf_error *error)
 
     if (strcmp(search->class.name, name) == 0)
         return HF_ERR_OK;
-    if (!jobs->transport) {
-        if (!hf_class_built_in(name))
-            return HF_ERR_NOT_HELD;
-        search->class = *hf_class_built_in(name);
-        return HF_ERR_OK;
-    }
     snprintf(describe.class_name, sizeof(describe.class_name), "%s", name);
     if (hf_call(jobs->sys, jobs->transport, &describe, error))
         return error->code;
@@ -172,9 +167,7 @@ static enum hf_err describe_job(const struct search *search,
         .since_ms = MAX(search->line->crontab->changed_ms, 1),
     };
     memcpy(job->class_name, class->name, sizeof(job->class_name));
-    /* The store may have other limits for a built-in class. */
-    if ((search->jobs->transport &&
-         limits_check(options, class, is_one_host(search->jobs), error)) ||
+    if (limits_check(options, class, is_one_host(search->jobs), error) ||
         job_key(options, &context, class, job->key, error))
         return error->code;
     /* What is expected of all slots is in the record of the first. */
@@ -211,8 +204,7 @@ static bool has_same_command(const struct crontab_line *a,
            strcmp(a->input, b->input) == 0;
 }
 
-/* A job is watched only if all its times are known, because a late start is
- * judged by them too. */
+/* A job is watched only if all its times are known. */
 static void merge_schedules(const struct search *search,
                             struct hf_cron_job *job,
                             const struct hf_cron_job *added)
@@ -287,6 +279,20 @@ static bool is_scheduled(const struct search *search)
     return !search->call.is_conditional && !crontab_is_at_reboot(search->line);
 }
 
+/* A line whose times are not known is added too, so that the schedule of an
+ * equal line does not make it a late start. */
+static void add_schedule(const struct search *search)
+{
+    const struct line_call *call = &search->call;
+
+    search->jobs->uses_store |= is_scheduled(search);
+    if (!search->line->crontab->why_ignored[0])
+        (void)hf_buf_printf(
+            &search->jobs->schedules, "%" PRIx64 " %s\n",
+            job_line_id(&call->call.options, call->folder, call->known_words),
+            why_unwatched(search) ? "" : search->line->schedule);
+}
+
 static enum hf_err add_known_call(struct search *search, struct hf_error *error)
 {
     struct hf_cron_job job;
@@ -301,22 +307,22 @@ static enum hf_err add_known_call(struct search *search, struct hf_error *error)
                 "it has another store or other settings than this host");
         return HF_ERR_OK;
     }
-    /* Such a line is not listed. But the schedule of another line with its key
-     * must not make it a late start. */
-    if (!is_scheduled(search) && search->jobs->transport) {
+    if (!search->jobs->transport) {
+        add_schedule(search);
+        return HF_ERR_OK;
+    }
+    if (!is_scheduled(search)) {
         report_unwatched(search, why_unwatched(search));
         return HF_ERR_OK;
     }
-    search->jobs->uses_store |= is_scheduled(search);
     err = find_class(search, error);
     if (!err)
         err = describe_job(search, &job, error);
     if (!err)
         return add_job(search, &job, error);
-    if (err == HF_ERR_USAGE || err == HF_ERR_CONFIG || err == HF_ERR_DENIED)
-        report_refusal(search, error->text);
-    else if (err != HF_ERR_NOT_HELD)
+    if (err != HF_ERR_USAGE && err != HF_ERR_CONFIG && err != HF_ERR_DENIED)
         return err;
+    report_refusal(search, error->text);
     return HF_ERR_OK;
 }
 
@@ -360,6 +366,7 @@ enum hf_err user_jobs_find(struct user_jobs *jobs, const struct cron_host *host,
     struct search search = {.jobs = jobs};
     size_t line_count = 0;
 
+    hf_buf_init(&jobs->schedules, HF_SCHEDULE_FILE_MAX);
     while ((search.line = cron_host_next(host, search.line))) {
         const struct account *account = search.line->account;
 
@@ -394,6 +401,7 @@ void user_jobs_clear(struct user_jobs *jobs)
 {
     free(jobs->jobs);
     free(jobs->origins);
+    hf_buf_clear(&jobs->schedules);
 }
 
 /* ---- all users ----------------------------------------------------------- */

@@ -32,9 +32,8 @@ struct user_jobs {
     /* The caller sets these, and zeroes the rest. */
     uid_t uid;
     struct hf_sys *sys;
-    /* The open store, for the rules of classes. If it is NULL, only lines with
-     * a built-in class become jobs, and the schedules are those for late
-     * starts. */
+    /* The open store, for the rules of classes. If it is NULL, no line becomes
+     * a job, and `schedules` is filled instead. */
     struct hf_transport *transport;
     const char *store;      /* as --store or HOLDFAST_STORE names it, or NULL */
     cron_report_fn *report; /* or NULL */
@@ -44,7 +43,8 @@ struct user_jobs {
     struct hf_cron_job *jobs;
     struct job_origin *origins;
     size_t count;
-    bool uses_store; /* A line has our store, even if its class is not known. */
+    struct hf_buf schedules;    /* the lines of the schedule file */
+    bool uses_store;            /* One of those lines is scheduled. */
     char problem[HF_NOTE_SIZE]; /* the first, with its place; or "" */
     uint32_t more_problems;
 };

@@ -8,12 +8,39 @@
 #include "base/escape.h"
 #include "base/words.h"
 #include "cli/shell_line.h"
+#include "client/class_review.h"
 #include "client/open.h"
+#include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/context/call.h"
-#include "cmd/lockctl/crontab/mistakes.h"
+#include "cmd/lockctl/crontab/host.h"
+#include "cmd/lockctl/crontab/line_call.h"
 #include "cmd/lockctl/read/history.h"
 
-static void add_lines(struct hf_buf *to)
+/* By the class files of this host, which its jobs have obeyed so far. */
+static bool is_for_fleet(struct lockctl *ctl, const char *class_name)
+{
+    struct hf_class_reading reading;
+    struct hf_error ignored;
+
+    return !hf_class_review_read(&ctl->sys, class_folder(ctl), class_name,
+                                 &reading, &ignored) &&
+           reading.class.fleet;
+}
+
+static bool is_shared_line(struct lockctl *ctl, const struct crontab_line *line)
+{
+    struct line_call call;
+    const struct lockrun_options *options = &call.call.options;
+    bool is_shared =
+        line_call_read(line, "/", &call) == LINE_CALL_KNOWN &&
+        !options->store &&
+        (options->full_key[0] || is_for_fleet(ctl, options->class_name));
+
+    shell_words_clear(&call.call.words);
+    return is_shared;
+}
+
+static void add_lines(struct lockctl *ctl, struct hf_buf *to)
 {
     const struct crontab_line *line = NULL;
     char programs[HF_PROGRAM_SIZE];
@@ -22,7 +49,7 @@ static void add_lines(struct hf_buf *to)
 
     (void)cron_host_read(&host, &ignored);
     while ((line = cron_host_next(&host, line))) {
-        if (!cron_line_is_for_fleet(line))
+        if (!is_shared_line(ctl, line))
             continue;
         shell_line_programs(line->command, programs, sizeof(programs));
         hf_escape_line(to, "the line %s (%s)", crontab_where(line).text,
@@ -32,13 +59,13 @@ static void add_lines(struct hf_buf *to)
 }
 
 /* A key stays with its host if it was derived from the command line, in a class
- * other than batch. Such a key has several segments after the class. */
-static bool is_shared(const struct hf_run *run)
+ * for each host. Such a key has several segments after the class. */
+static bool is_shared(struct lockctl *ctl, const struct hf_run *run)
 {
     char prefix[HF_KEY_SIZE];
 
     snprintf(prefix, sizeof(prefix), "local/%s/", run->who.class_name);
-    return strcmp(run->who.class_name, hf_class_batch.name) == 0 ||
+    return is_for_fleet(ctl, run->who.class_name) ||
            !hf_begins_with(run->key, prefix) ||
            !strchr(run->key + strlen(prefix), '/');
 }
@@ -51,7 +78,7 @@ void shared_jobs_find(struct lockctl *ctl, struct hf_buf *to)
     struct hf_error ignored;
     enum hf_err err;
 
-    add_lines(to);
+    add_lines(ctl, to);
     if (hf_store_is_remote(&ctl->sys, ctl->options.store))
         return;
     /* A new host has no local store, and that is not worth a note. */
@@ -65,7 +92,7 @@ void shared_jobs_find(struct lockctl *ctl, struct hf_buf *to)
     for (size_t i = 0; i < history.runs.count; i++) {
         const struct hf_run *run = &history.runs.list[i].run;
 
-        if (is_shared(run) && strcmp(run->key, last_key) != 0)
+        if (strcmp(run->key, last_key) != 0 && is_shared(ctl, run))
             hf_escape_line(to, "the key %s (%s)", run->key, run->who.program);
         last_key = run->key;
     }

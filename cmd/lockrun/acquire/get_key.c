@@ -3,15 +3,18 @@
 #include "cmd/lockrun/acquire/get_key.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
+#include <syslog.h>
 #include <unistd.h>
 
-#include "client/job/cron.h"
+#include "base/duration.h"
 #include "client/local/refusals.h"
 #include "cmd/lockrun/acquire/nested.h"
 #include "cmd/lockrun/holder/busy.h"
 #include "cmd/lockrun/holder/naming.h"
 #include "cmd/lockrun/messages/mailed.h"
+#include "cmd/lockrun/messages/system_log.h"
 #include "cmd/lockrun/options/limits.h"
 #include "cmd/lockrun/options/once.h"
 #include "cmd/lockrun/run/run_event.h"
@@ -20,28 +23,6 @@
  * we check. */
 #define DYING_WAIT hf_duration_ms(500)
 #define DYING_STEP hf_duration_ms(3)
-
-/*
- * Cron makes up for minutes that it has missed. So its run belongs to the job's
- * last scheduled time, and not to the present minute. The schedule file has the
- * keys of the built-in class, because it is written without asking an arbiter.
- */
-static void allow_for_late_start(const struct run *run,
-                                 struct hf_job_run *job_run)
-{
-    char key[HF_KEY_SIZE];
-    struct hf_error ignored;
-    int64_t last_ms;
-
-    if (!job_run->may_repeat ||
-        !hf_supports(run->fsm.transport, HF_FEATURE_MANY_HOSTS) ||
-        naming_key(run->options, &run->program, &hf_class_batch, key, &ignored))
-        return;
-    last_ms = hf_cron_last_time(key, job_run->started_ms);
-    if (last_ms && last_ms < job_run->period_start_ms &&
-        hf_cron_is_parent(run->options->is_cron_shell))
-        job_run->period_start_ms = last_ms;
-}
 
 void run_choose_key(struct run *run)
 {
@@ -57,7 +38,6 @@ void run_choose_key(struct run *run)
         return;
     }
     once_set_period(run->options, &run->fsm.rules, &job_run);
-    allow_for_late_start(run, &job_run);
     fsm_set_key(&run->fsm, key);
     fsm_set_job_run(&run->fsm, &job_run);
     say_step(&run->say, "class %s, key %s", run->fsm.rules.name, key);
@@ -170,6 +150,25 @@ void run_report_retry(struct run *run)
 {
     say_step(&run->say, "%s; trying again",
              hf_session_error(run->fsm.session)->text);
+}
+
+void run_report_delay(struct run *run)
+{
+    char text[HF_KEY_SIZE + HF_ERROR_TEXT_MAX + 100];
+    const struct lockrun_options *options = run->options;
+    const char *name =
+        options->full_key[0] ? options->full_key : options->job_name;
+    struct hf_duration left =
+        hf_time_since(run->fsm.delayed_until, run->fsm.now);
+    struct hf_holder who = {.program = ""};
+
+    naming_holder(options, &run->program, &who);
+    snprintf(
+        text, sizeof(text), "%s is delayed for up to %s: %s",
+        *name ? name : who.program,
+        hf_duration_print(hf_duration_ms(left.ns / 1000000000 * 1000)).text,
+        hf_session_error(run->fsm.session)->text);
+    (void)system_log_write(LOG_WARNING, text);
 }
 
 void run_report_signal(struct run *run)

@@ -18,7 +18,8 @@ void run_report_waiting_for_slot(
     struct run *run); /* ACTION_REPORT_WAITING_FOR_SLOT */
 void run_report_place_lost(struct run *run); /* ACTION_REPORT_PLACE_LOST */
 void run_report_retry(struct run *run);      /* ACTION_REPORT_RETRY */
-void run_report_signal(struct run *run);     /* ACTION_REPORT_SIGNAL */
-void run_report_busy(struct run *run);       /* ACTION_REPORT_BUSY */
+void run_report_delay(struct run *run);
+void run_report_signal(struct run *run); /* ACTION_REPORT_SIGNAL */
+void run_report_busy(struct run *run);   /* ACTION_REPORT_BUSY */
 
 #endif

@@ -2,19 +2,16 @@
 /* Reports a run that failed or was refused; see report.h. */
 #include "cmd/lockrun/finish/report.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/time.h>
-#include <sys/un.h>
 #include <syslog.h>
 #include <unistd.h>
 
 #include "base/duration.h"
 #include "base/escape.h"
 #include "cmd/lockrun/holder/naming.h"
+#include "cmd/lockrun/messages/system_log.h"
 #include "cmd/lockrun/run/run.h"
 
 /* An entry fits into the 8 KB that syslog daemons accept. */
@@ -26,26 +23,12 @@ enum {
 /* A collector that is stuck on a disk must not keep the hook from starting. */
 enum { TAIL_WAIT_MS = 5000 };
 
-/*
- * Sends one datagram to the log socket at `path`. We do not use syslog(3),
- * because it waits forever for a log daemon that hangs, and does not report
- * errors.
- */
-static void send_entry(const struct run *run, const char *path,
-                       const char *entry)
-{
-    struct sockaddr_un to = {.sun_family = AF_UNIX};
-    const struct timeval limit = {.tv_sec = 1};
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+#define JOURNAL_SOCKET "/run/systemd/journal/socket"
 
-    memcpy(to.sun_path, path, strlen(path) + 1);
-    if (fd < 0 ||
-        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) ||
-        sendto(fd, entry, strlen(entry), MSG_NOSIGNAL,
-               (const struct sockaddr *)&to, sizeof(to)) < 0)
-        say(&run->say, "--log: cannot write to %s: %s", path, strerror(errno));
-    if (fd >= 0)
-        close(fd);
+static void check_log(const struct run *run, const char *path, int errnum)
+{
+    if (errnum)
+        say(&run->say, "--log: cannot write to %s: %s", path, strerror(errnum));
 }
 
 /* Appends the output to the text of a log entry, with "|" between its lines. */
@@ -98,16 +81,14 @@ static void write_log(const struct run *run, bool is_refused, int status)
     hf_escape_cut(text, REASON_SIZE, entry, strlen(entry));
     add_output(text, run->output.tail);
     if (run->options->log.index == LOG_TO_SYSLOG) {
-        snprintf(entry, sizeof(entry), "<%d>lockrun[%d]: %s",
-                 LOG_USER | priority, (int)getpid(), text);
-        send_entry(run, "/dev/log", entry);
+        check_log(run, SYSLOG_SOCKET, system_log_write(priority, text));
         return;
     }
     snprintf(entry, sizeof(entry),
              "MESSAGE=%s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=lockrun\n"
              "LOCK_KEY=%s\nLOCK_EVENT=%s\nLOCK_STATUS=%d\n",
              text, priority, run->fsm.key, event, status);
-    send_entry(run, "/run/systemd/journal/socket", entry);
+    check_log(run, JOURNAL_SOCKET, system_log_send(JOURNAL_SOCKET, entry));
 }
 
 static void explain_status(struct run *run, int status)
@@ -213,7 +194,7 @@ void report_end(struct run *run, int status)
     if (is_silent)
         explain_status(run, status);
     /* If the run failed before it asked for its key, run->fsm.key is empty. The
-     * log and the failure hook then get the value of --key, if any. */
+     * log and the failure hook then get the key that the line names, if any. */
     if (!run->fsm.key[0] &&
         (run->options->on_failure || run->options->log.index))
         fsm_set_key(&run->fsm, run->options->full_key);

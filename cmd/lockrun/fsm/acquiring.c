@@ -155,10 +155,12 @@ void fsm_step_naming(struct fsm *fsm)
     struct hf_session_want want = {
         .mode = (enum hf_mode)fsm->options->mode,
         .wait_ms = wait_ms(fsm),
-        .run = fsm->job_run,
     };
     struct hf_error error;
 
+    if (!fsm_apply_schedule(fsm))
+        return;
+    want.run = fsm->job_run;
     fsm->asked_at = fsm->now;
     if (!limits_slots(fsm->options, &fsm->rules)) {
         request_key(fsm, &want);
@@ -283,6 +285,11 @@ static void handle_busy(struct fsm *fsm)
         fsm_move(fsm, PHASE_CONNECTING);
         return;
     }
+    /* The holder may be a run that the outage has stopped. */
+    if (fsm->is_delayed &&
+        !hf_session_busy(fsm->session)->out.acquire.is_duplicate &&
+        fsm_delay(fsm))
+        return;
     /* Only a local store can see that a holder is dead; an arbiter waits for
      * the lease to expire. */
     if (!fsm->slots.count && !fsm->has_seen_dying && fsm_first_blocker(fsm) &&
@@ -358,18 +365,23 @@ static void handle_failure(struct fsm *fsm)
     fsm_move(fsm, PHASE_FAILED);
 }
 
-/* Whether -w covers the failure of the session. An arbiter may become reachable
- * at any moment, as when this host has just booted. That includes an arbiter
- * that answers, but is overloaded or cannot use its store. An operator
- * may also unseal a store at any moment. */
-static bool waits_for_arbiter(const struct fsm *fsm)
+/* Whether the failure of the session may pass by itself. An arbiter may become
+ * reachable at any moment, as when this host has just booted. That includes an
+ * arbiter that answers, but is overloaded or cannot use its store. */
+static bool may_pass(const struct fsm *fsm)
 {
     enum hf_err err = hf_session_error(fsm->session)->code;
-    bool may_pass =
-        hf_err_is_outage(err) ||
-        (err == HF_ERR_OVERLOADED && !hf_session_is_too_slow(fsm->session));
 
-    return (may_pass || err == HF_ERR_SEALED) &&
+    return hf_err_is_outage(err) ||
+           (err == HF_ERR_OVERLOADED && !hf_session_is_too_slow(fsm->session));
+}
+
+/* Whether -w covers the failure of the session. An operator may also unseal a
+ * store at any moment. */
+static bool waits_for_arbiter(const struct fsm *fsm)
+{
+    return (may_pass(fsm) ||
+            hf_session_error(fsm->session)->code == HF_ERR_SEALED) &&
            hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) &&
            fsm->options->wait.is_given && remaining_wait_ms(fsm) > 2 * RETRY_MS;
 }
@@ -390,6 +402,8 @@ void fsm_step_failed(struct fsm *fsm)
         fsm_emit(fsm, ACTION_CAPTURE_SIGNALS);
         fsm_emit(fsm, ACTION_REPORT_RETRY);
         fsm_move(fsm, PHASE_CONNECTING);
+    } else if (may_pass(fsm) && fsm_delay(fsm)) {
+        fsm_emit(fsm, ACTION_REPORT_RETRY);
     } else {
         fsm_fail(fsm, hf_session_error(fsm->session));
     }

@@ -22,7 +22,8 @@ enum action {
     ACTION_SLEEP_JITTER, /* Sleep for fsm->delay. */
     /* From now on, signals must not end the process by themselves. */
     ACTION_CAPTURE_SIGNALS,
-    ACTION_OPEN_STORE,   /* Answer: fsm_set_transport. */
+    /* Answer: fsm_set_transport, and fsm_set_schedule for a listed line. */
+    ACTION_OPEN_STORE,
     ACTION_OPEN_SESSION, /* Answer: fsm_open_session. */
 
     /* ---- getting the key ---- */
@@ -52,6 +53,7 @@ enum action {
     ACTION_REPORT_WAITING_FOR_SLOT,
     ACTION_REPORT_PLACE_LOST,
     ACTION_REPORT_RETRY,    /* No arbiter has answered, but time is left. */
+    ACTION_REPORT_DELAY,    /* An outage has begun to delay the run. */
     ACTION_REPORT_SIGNAL,   /* A signal has ended the wait. */
     ACTION_REPORT_BUSY,     /* The key is taken, or the run is a duplicate. */
     ACTION_REPORT_UNLOCKED, /* The job starts or continues without a lock. */

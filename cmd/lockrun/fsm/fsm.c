@@ -199,6 +199,10 @@ void fsm_signal(struct fsm *fsm, int number)
 {
     struct outcome *outcome = &fsm->outcome;
 
+    /* A signal to reload a service goes to its standbys too. */
+    if (fsm->options->restarts && number != SIGTERM && number != SIGINT &&
+        number != SIGQUIT)
+        return;
     if (fsm_is_acquiring(fsm) || fsm->phase == PHASE_CONNECTING ||
         fsm->phase == PHASE_NAMING || fsm->phase == PHASE_REFUSED) {
         fsm_end_wait(fsm, number);

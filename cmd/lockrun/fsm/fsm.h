@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/schedule.h"
 #include "client/session/session.h"
 #include "cmd/lockrun/fsm/action.h"
 #include "cmd/lockrun/fsm/outcome.h"
@@ -94,6 +95,11 @@ struct fsm {
     /* An arbiter has refused a request of this run. That stays in effect during
      * a later outage, so the job does not start without a lock. */
     bool has_seen_refusal;
+    /* The times of our crontab line. All zeros unless cron has started it. */
+    struct hf_schedule_times schedule;
+    /* The run has met an outage, and keeps trying until `delayed_until`. */
+    bool is_delayed;
+    struct hf_time delayed_until;
 
     enum protection protection;
     struct hf_time granted_at;
@@ -116,7 +122,8 @@ enum action fsm_next(struct fsm *fsm);
 void fsm_set_time(struct fsm *fsm, struct hf_time now, struct hf_wall wall);
 /* The machine owns the transport until ACTION_FINISH. */
 void fsm_set_transport(struct fsm *fsm, struct hf_transport *transport);
-/* These three copy their argument. */
+/* These four copy their argument. */
+void fsm_set_schedule(struct fsm *fsm, struct hf_schedule_times schedule);
 void fsm_set_rules(struct fsm *fsm, const struct hf_class *rules);
 void fsm_set_key(struct fsm *fsm, const char *key);
 void fsm_set_job_run(struct fsm *fsm, const struct hf_job_run *job_run);

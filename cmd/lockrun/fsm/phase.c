@@ -54,6 +54,11 @@ void fsm_set_transport(struct fsm *fsm, struct hf_transport *transport)
     fsm->transport = transport;
 }
 
+void fsm_set_schedule(struct fsm *fsm, struct hf_schedule_times schedule)
+{
+    fsm->schedule = schedule;
+}
+
 void fsm_set_rules(struct fsm *fsm, const struct hf_class *rules)
 {
     fsm->rules = *rules;

@@ -39,6 +39,15 @@ void fsm_step_granted(struct fsm *fsm);
 /* Gives up on the key because of the signal `number`. */
 void fsm_end_wait(struct fsm *fsm, int number);
 
+/* ---- delay.c ---- */
+
+/* Lets the run belong to its scheduled time, once its key and period are known.
+ * Returns false if it is delayed and must not run; it has then failed. */
+bool fsm_apply_schedule(struct fsm *fsm);
+/* After an outage, or a busy key: returns whether the run is delayed, and will
+ * ask again. */
+bool fsm_delay(struct fsm *fsm);
+
 /* ---- running.c ---- */
 
 void fsm_step_starting(struct fsm *fsm);

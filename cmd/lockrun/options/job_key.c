@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/utsname.h>
 
+#include "base/fnv.h"
 #include "cli/shell_line.h"
 #include "client/identity/machine.h"
 #include "client/job/command_key.h"
@@ -14,10 +15,7 @@ enum { SHORT_HASH_DIGITS = 8 };
 
 bool job_class_is_for_fleet(const struct hf_class *class)
 {
-    /* An arbiter, whose rules have a digest, sends no scope. It puts the host
-     * into the template of a class for each host. */
-    return (class->fleet || class->digest) &&
-           !hf_key_template_is_per_host(class->key);
+    return class->fleet && !hf_key_template_is_per_host(class->key);
 }
 
 bool job_key_needs_folder(const struct lockrun_options *options)
@@ -30,38 +28,30 @@ bool job_key_needs_folder(const struct lockrun_options *options)
            hf_command_depends_on_folder(command);
 }
 
-/* A line without a name is called after its program, with a hash of its text
- * and user. */
-static enum hf_err make_name(const char *line, const char *user,
-                             const struct hf_machine *machine,
-                             char name[JOB_NAME_SIZE], struct hf_error *error)
-{
-    char *const command[] = {(char *)(uintptr_t) "", (char *)(uintptr_t)user,
-                             (char *)(uintptr_t)line, NULL};
-    char program[JOB_NAME_SIZE - 1 - SHORT_HASH_DIGITS];
-    char hash[HF_COMMAND_HASH_SIZE];
-
-    if (hf_command_hash(command, "", machine->secret, hash, error))
-        return error->code;
-    shell_line_main_program(line, program, sizeof(program));
-    snprintf(name, JOB_NAME_SIZE, "%s-%.*s", program, SHORT_HASH_DIGITS, hash);
-    return HF_ERR_OK;
-}
-
-/* Gets NAMESPACE/NAME. The default namespace keeps a line's name apart from the
- * same word in a --key. */
+/*
+ * Gets cron/NAME for a line in a class for each host. That keeps its name apart
+ * from the same word in a --key. A line without a name is called after its
+ * program, with a hash of its text and user.
+ */
 static enum hf_err path_of_line(const struct lockrun_options *options,
                                 const char *user,
                                 const struct hf_machine *machine,
                                 char path[HF_KEY_SIZE], struct hf_error *error)
 {
-    char name[JOB_NAME_SIZE];
+    char *const command[] = {(char *)(uintptr_t) "", (char *)(uintptr_t)user,
+                             (char *)(uintptr_t)options->line, NULL};
+    char program[JOB_NAME_SIZE - 1 - SHORT_HASH_DIGITS];
+    char hash[HF_COMMAND_HASH_SIZE];
 
-    memcpy(name, options->job_name, sizeof(name));
-    if (!name[0] && make_name(options->line, user, machine, name, error))
+    if (options->job_name[0]) {
+        snprintf(path, HF_KEY_SIZE, "cron/%s", options->job_name);
+        return HF_ERR_OK;
+    }
+    if (hf_command_hash(command, "", machine->secret, hash, error))
         return error->code;
-    snprintf(path, HF_KEY_SIZE, "%s/%s",
-             options->namespace ? options->namespace : "cron", name);
+    shell_line_main_program(options->line, program, sizeof(program));
+    snprintf(path, HF_KEY_SIZE, "cron/%s-%.*s", program, SHORT_HASH_DIGITS,
+             hash);
     return HF_ERR_OK;
 }
 
@@ -88,7 +78,7 @@ enum hf_err job_key(const struct lockrun_options *options,
         .machine = machine.name,
     };
 
-    if (options->key) {
+    if (options->full_key[0]) {
         memcpy(key, options->full_key, HF_KEY_SIZE);
         return HF_ERR_OK;
     }
@@ -101,8 +91,6 @@ enum hf_err job_key(const struct lockrun_options *options,
         if (path_of_line(options, context->logname ? context->logname : user,
                          &machine, key, error))
             return error->code;
-        if (job_class_is_for_fleet(class))
-            return HF_ERR_OK;
         words.command_path = key;
     } else if (is_bare || command[1]) {
         if (hf_command_hash(command, context->folder, machine.secret, hash,
@@ -111,4 +99,31 @@ enum hf_err job_key(const struct lockrun_options *options,
         words.line_hash = hash;
     }
     return hf_key_expand(class->key, &words, key, error);
+}
+
+static uint64_t add_word(uint64_t hash, const char *word)
+{
+    return hf_fnv(hash, word, strlen(word) + 1);
+}
+
+uint64_t job_line_id(const struct lockrun_options *options, const char *folder,
+                     size_t word_count)
+{
+    char *const line[] = {(char *)(uintptr_t)options->line, NULL};
+    char *const *command = options->line ? line : options->command;
+    uint64_t id = add_word(add_word(HF_FNV_START, options->class_name),
+                           options->full_key);
+
+    if (options->job_name[0])
+        return add_word(id, options->job_name);
+    if (!options->key && !options->is_cron_line &&
+        (options->line || hf_command_depends_on_folder(command)))
+        id = add_word(id, folder);
+    for (size_t i = 0; i < word_count; i++) {
+        /* This sets a whole command apart from the beginning of another. */
+        if (!command[i])
+            return ~id;
+        id = add_word(id, command[i]);
+    }
+    return id;
 }

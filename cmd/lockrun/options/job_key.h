@@ -24,13 +24,22 @@ bool job_class_is_for_fleet(const struct hf_class *class);
 bool job_key_needs_folder(const struct lockrun_options *options);
 
 /*
- * Gets the key: that of --key; for a crontab line, one that ends with its name;
- * or else the expansion of the class's template with the command line. Errors:
- * USAGE, NOMEM, UNAVAILABLE.
+ * Gets the key: that of --key or --namespace; for another crontab line, one
+ * that ends with its name; or else the expansion of the class's template with
+ * the command line. Errors: USAGE, NOMEM, UNAVAILABLE.
  */
 enum hf_err job_key(const struct lockrun_options *options,
                     const struct job_context *context,
                     const struct hf_class *class, char key[HF_KEY_SIZE],
                     struct hf_error *error);
+
+/*
+ * Returns the id of a line in the schedule file (client/job/cron.h). It depends
+ * only on what the line says: on its name, or else on its key and the first
+ * `word_count` words of its command. Pass SIZE_MAX for the whole command.
+ * `folder` is the working directory.
+ */
+uint64_t job_line_id(const struct lockrun_options *options, const char *folder,
+                     size_t word_count);
 
 #endif

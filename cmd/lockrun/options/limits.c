@@ -73,13 +73,21 @@ static enum hf_err check_cron_line(const struct lockrun_options *options,
                                    const struct hf_class *rules,
                                    bool is_one_host, struct hf_error *error)
 {
+    if (options->namespace && !job_class_is_for_fleet(rules))
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "--namespace is for lines that run once for all hosts, but class "
+            "%s "
+            "runs them on each; set \"scope: fleet\" in that class, or leave "
+            "out --namespace",
+            rules->name);
     if (!options->is_cron_line || !job_class_is_for_fleet(rules))
         return HF_ERR_OK;
     if (!options->namespace && !options->key)
         return hf_error_set(
             error, HF_ERR_CONFIG,
             "class %s runs a line once for all hosts, so LOCKRUN_OPTIONS needs "
-            "a --namespace, such as shop/prod; lockctl cron convert adds it",
+            "a --namespace, such as shop/prod, and each line a name",
             rules->name);
     if (is_one_host)
         return hf_error_set(error, HF_ERR_CONFIG,

@@ -102,12 +102,16 @@ void once_describe_duplicate(const struct lockrun_options *options,
 
     if (where == who.identity && hf_begins_with(where, "cert:"))
         where += strlen("cert:");
-    (void)hf_buf_printf(
-        to, "has had its run (once per %s%s): %s was started on %s at %s",
-        hf_period_print(run->period_ms).text,
-        run->until_success ? ", with one attempt in a minute" : "",
-        who.program[0] ? who.program : "a program", where,
-        hf_date_print(who.since_wall_ms).text);
+    if (run->period_ms)
+        (void)hf_buf_printf(
+            to, "has had its run (once per %s%s): ",
+            hf_period_print(run->period_ms).text,
+            run->until_success ? ", with one attempt in a minute" : "");
+    else
+        (void)hf_buf_add_str(to, "has had its run: ");
+    (void)hf_buf_printf(to, "%s was started on %s at %s",
+                        who.program[0] ? who.program : "a program", where,
+                        hf_date_print(who.since_wall_ms).text);
     if (once_is_other_job(options, answer))
         (void)hf_buf_printf(
             to,

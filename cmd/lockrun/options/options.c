@@ -2,8 +2,10 @@
 /* Parses and checks lockrun's command line; see options.h. */
 #include "cmd/lockrun/options/options.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/lockrun/messages/mailed.h"
 
@@ -147,6 +149,15 @@ static enum hf_err read_job_name(struct lockrun_options *options,
     if (options->job_name[0] && options->key)
         return refuse(error, "the line has both \"# job:\" and --key; replace "
                              "--key by --namespace");
+    if (!options->namespace)
+        return HF_ERR_OK;
+    if (!options->job_name[0])
+        return refuse(
+            error,
+            "the line has no name; end it with \"# job: NAME\", or, if it "
+            "must run on each host, move it above SHELL= or to another file");
+    snprintf(options->full_key, HF_KEY_SIZE, "%s/%s", options->namespace,
+             options->job_name);
     return HF_ERR_OK;
 }
 
@@ -179,8 +190,8 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
             error,
             "--restart ends the whole job before the next run, so it cannot be "
             "used with --nested=join, --leftover=wait or --leftover=leave");
-    if (strlen(options->class_name) >= HF_CLASS_NAME_SIZE)
-        return refuse(error, "--class: the name is too long");
+    if (hf_class_check_name(options->class_name, error))
+        return error->code;
     if (options->key && hf_key_complete(options->key, options->full_key, error))
         return error->code;
     if (read_job_name(options, error))
@@ -199,6 +210,8 @@ void options_set_by_hand(struct lockrun_options *options)
     options->jitter = (struct hf_opt_duration){.is_given = false};
     options->conflict = (struct hf_opt_number){.is_given = false};
     options->skips = false;
+    if (isatty(STDERR_FILENO))
+        options->output = OUTPUT_ALWAYS;
 }
 
 void options_add_defaults(struct lockrun_options *options,

@@ -67,7 +67,7 @@ struct lockrun_options {
     enum leftover leftover; /* --leftover */
     char **command;         /* the command to run, NULL-terminated */
     char *shell_command[4]; /* the storage for `command` with -c */
-    /* The value of --key, completed to a full key; "" without --key. */
+    /* The full key, if --key or --namespace names it; otherwise "". */
     char full_key[HF_KEY_SIZE];
     /* The line of -c is named as in a crontab; see job_key.h. */
     bool is_cron_line;
@@ -89,7 +89,8 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
 void options_add_defaults(struct lockrun_options *options,
                           const struct hf_config *config);
 /* Changes the options of a crontab line for `lockctl run`: the job starts at
- * once, uses up no period, and says why if it cannot start. */
+ * once, uses up no period, says why if it cannot start, and shows its
+ * output on a terminal. */
 void options_set_by_hand(struct lockrun_options *options);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -75,33 +76,49 @@ void hf_zone_read(int64_t now_ms, struct hf_zone *zone)
     }
 }
 
-static int64_t find_last_time(char *rest, const char *key, int64_t now_ms)
+static bool contains(const uint64_t *ids, size_t count, uint64_t id)
 {
+    while (count && ids[count - 1] != id)
+        count--;
+    return count > 0;
+}
+
+static struct hf_schedule_times find_times(char *rest, const uint64_t *ids,
+                                           size_t count, int64_t now_ms)
+{
+    struct hf_schedule_times all = {.next_ms = HF_SCHEDULE_NEVER};
     struct hf_zone zone;
 
     if (!rest || !hf_zone_parse(strsep(&rest, "\n"), &zone))
-        return 0;
+        return all;
     while (rest) {
-        const char *line = strsep(&rest, "\n");
+        char *line = strsep(&rest, "\n");
+        struct hf_schedule_times times;
 
-        if (hf_begins_with(line, key) && line[strlen(key)] == ' ')
-            return hf_schedule_last(line + strlen(key) + 1, &zone, now_ms);
+        if (!contains(ids, count, strtoull(line, &line, 16)) || *line++ != ' ')
+            continue;
+        if (!*line)
+            return (struct hf_schedule_times){.last_ms = 0};
+        times = hf_schedule_around(line, &zone, now_ms);
+        all.last_ms = MAX(all.last_ms, times.last_ms);
+        all.next_ms = MIN(all.next_ms, times.next_ms);
     }
-    return 0;
+    return all;
 }
 
-int64_t hf_cron_last_time(const char *key, int64_t now_ms)
+struct hf_schedule_times hf_cron_find_times(const uint64_t *ids, size_t count,
+                                            int64_t now_ms)
 {
     struct hf_buf text = HF_BUF_INIT(HF_SCHEDULE_FILE_MAX);
     char path[sizeof(HF_SCHEDULE_FOLDER) + 16];
-    int64_t last_ms = 0;
+    struct hf_schedule_times times = {.last_ms = 0};
     struct stat about;
 
     snprintf(path, sizeof(path), HF_SCHEDULE_FOLDER "/%u", (unsigned)geteuid());
     if (!stat(path, &about) &&
         llabs(now_ms / 1000 - about.st_mtime) <= FILE_VALID_MS / 1000 &&
         !hf_file_read(AT_FDCWD, path, &text))
-        last_ms = find_last_time(text.data, key, now_ms);
+        times = find_times(text.data, ids, count, now_ms);
     hf_buf_clear(&text);
-    return last_ms;
+    return times;
 }

@@ -2,8 +2,8 @@
 /*
  * What lockrun and lockctl know about this host's cron. `lockctl cron sync`
  * leaves a *schedule file* for each user. Its first line is cron's zone
- * (api/zone.h), and each other line has a key, a blank and a schedule
- * (api/schedule.h).
+ * (api/zone.h), and each other line has the id of a crontab line in hex, a
+ * blank and its schedule (api/schedule.h), which is empty if it is not known.
  */
 #ifndef HF_CLIENT_CRON_H
 #define HF_CLIENT_CRON_H
@@ -26,9 +26,11 @@ bool hf_cron_is_parent(bool if_hidden);
 void hf_zone_read(int64_t now_ms, struct hf_zone *zone);
 
 /*
- * Return hf_schedule_last for `key` in our user's schedule file. The result is
- * 0 if the file lacks the key, cannot be read, or is more than four hours old.
+ * Return the times around `now_ms` of all lines in our user's schedule file
+ * that have one of these ids. last_ms is 0 if there is no such line, if one has
+ * no schedule, or if the file cannot be read or is more than four hours old.
  */
-int64_t hf_cron_last_time(const char *key, int64_t now_ms);
+struct hf_schedule_times hf_cron_find_times(const uint64_t *ids, size_t count,
+                                            int64_t now_ms);
 
 #endif

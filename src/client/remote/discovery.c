@@ -83,14 +83,20 @@ static void read_if_newer(int folder, const char *path, const char *store,
                           struct saved *newest)
 {
     struct hf_buf text = HF_BUF_INIT(HF_DISCOVERY_BYTES_MAX);
+    /* The folder's owner may have put a FIFO there. */
+    int fd = openat(folder, path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     struct stat about;
+    bool is_read;
 
-    if (fstatat(folder, path, &about, 0) != 0 || !S_ISREG(about.st_mode) ||
-        about.st_mtim.tv_sec < newest->at.tv_sec ||
-        (about.st_mtim.tv_sec == newest->at.tv_sec &&
-         about.st_mtim.tv_nsec < newest->at.tv_nsec))
+    if (fd < 0)
         return;
-    if (!hf_file_read(folder, path, &text) && text.size) {
+    is_read = !fstat(fd, &about) && S_ISREG(about.st_mode) &&
+              (about.st_mtim.tv_sec > newest->at.tv_sec ||
+               (about.st_mtim.tv_sec == newest->at.tv_sec &&
+                about.st_mtim.tv_nsec >= newest->at.tv_nsec)) &&
+              !hf_read_all(fd, &text);
+    (void)close(fd);
+    if (is_read && text.size) {
         char *rest = text.data;
         const char *first = strsep(&rest, "\n");
         const char *list = strsep(&rest, "\n");

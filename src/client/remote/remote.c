@@ -42,6 +42,7 @@ struct flight {
     struct hf_time until;      /* when an ACQUIRE stops waiting for the key */
     struct hf_time overdue_at; /* when to set request->is_slow */
     struct hf_time give_up_at; /* see hf_transport.wait_until */
+    bool is_one_round;         /* see hf_transport.owner_retries */
     bool was_queued;           /* an arbiter has answered with 202 */
     struct flight *next;
     struct hf_failover failover;
@@ -145,6 +146,8 @@ static struct flight *flight_new(struct remote *remote,
     if (remote->transport.wait_until.ns && !request->needed_by.ns)
         flight->give_up_at = hf_time_add(
             hf_time_max(remote->transport.wait_until, now), LAST_ANSWER);
+    flight->is_one_round =
+        remote->transport.owner_retries && request->kind == HF_REQUEST_DESCRIBE;
     flight->failover.http = remote->http;
     hf_buf_init(&flight->target, TARGET_MAX);
     hf_buf_init(&flight->body, HF_WIRE_REQUEST_MAX);
@@ -177,6 +180,7 @@ static void begin_attempts(struct flight *flight, struct hf_duration poll,
     struct hf_retry_plan plan = {
         .timeout = HF_FAILOVER_TIMEOUT,
         .retry_for = RETRY_PATIENT,
+        .is_one_round = flight->is_one_round,
         .hedge_after =
             row->effect == HF_EFFECT_WRITES ? HEDGE_WRITE : HF_FAILOVER_HEDGE,
         .wait = hf_time_since(hf_time_max(flight->until, now), now),
@@ -447,15 +451,27 @@ static void remote_cancel(struct hf_transport *transport,
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void remember_answer(struct remote *remote,
-                            const struct hf_request *request)
+/* An arbiter of 0.11.0 does not send the scope, but its digest covers it. A
+ * host that is upgraded too early would otherwise run its jobs without a
+ * period. */
+static void recover_scope(struct hf_class *rules)
+{
+    struct hf_class of_fleet = *rules;
+
+    of_fleet.fleet = true;
+    rules->fleet |= rules->digest == hf_class_digest(&of_fleet);
+}
+
+static void remember_answer(struct remote *remote, struct hf_request *request)
 {
     if (request->answer == HF_ANSWER_GRANTED)
         remember_epoch(remote, &request->out.acquire);
     if (request->answer != HF_ANSWER_DONE)
         return;
-    if (request->kind == HF_REQUEST_DESCRIBE)
+    if (request->kind == HF_REQUEST_DESCRIBE) {
         remote->ttl_default_ms = request->out.rules.ttl_default_ms;
+        recover_scope(&request->out.rules);
+    }
     if (request->kind == HF_REQUEST_SESSION_OPEN)
         remote->ttl_ms = request->out.open.ttl_ms;
     if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last)

@@ -16,16 +16,41 @@
 #define ABSENCE hf_duration_ms(15 * HF_PERIOD_MINUTE)
 #define SILENT_LIST_KEPT_MS HF_PERIOD_DAY
 #define PAUSE hf_duration_ms(10000)
+/* A shorter outage, such as an election, cannot make a host seem silent. */
+#define OUTAGE hf_duration_ms(HF_PERIOD_MINUTE)
+/* A delayed run asks at least once a minute. */
+#define CATCH_UP_MS (2 * HF_PERIOD_MINUTE)
 
-enum { READ_REMOVED_JOB, READ_ORPHANED_JOB, WRITE_JOB, READ_LIST, WRITE_LIST };
+enum { READ_MISSING_JOB, READ_ORPHANED_JOB, WRITE_JOB, READ_LIST, WRITE_LIST };
 
 static int64_t now_ms(const struct hf_core *core)
 {
     return core->wall.ns / 1000000;
 }
 
+void hf_cron_note_answer(struct hf_core *core, bool is_serving)
+{
+    struct hf_cron_expiry *expiry = &core->cron_expiry;
+
+    if (!expiry->outage_at.ns ||
+        hf_time_reached(expiry->outage_at, core->now)) {
+        expiry->resumed_at = core->now;
+        expiry->resumed_ms = now_ms(core);
+    }
+    if (is_serving)
+        expiry->outage_at = hf_time_add(core->now, OUTAGE);
+}
+
+int64_t hf_cron_just_resumed_ms(const struct hf_core *core)
+{
+    int64_t resumed_ms = core->cron_expiry.resumed_ms;
+
+    return llabs(now_ms(core) - resumed_ms) < CATCH_UP_MS ? resumed_ms : 0;
+}
+
 static bool is_long_ago(const struct hf_core *core, struct hf_time at)
 {
+    at = hf_time_max(at, core->cron_expiry.resumed_at);
     return hf_time_reached(hf_time_add(at, ABSENCE), core->now);
 }
 
@@ -135,8 +160,9 @@ static void expire_next_job(struct hf_op *op)
     for (size_t at = hf_job_index_seek(index, key); at < index->count; at++) {
         const struct hf_job_entry *job = index->entries[at];
 
-        if (is_removed(op->core, job) && strcmp(job->key, key) != 0) {
-            read_job(op, job, READ_REMOVED_JOB);
+        if ((is_removed(op->core, job) || job->is_newly_overdue) &&
+            strcmp(job->key, key) != 0) {
+            read_job(op, job, READ_MISSING_JOB);
             return;
         }
     }
@@ -173,10 +199,12 @@ static void change_job(struct hf_op *op)
         return;
     }
     hf_job_get(op, &job);
-    if (op->state == READ_REMOVED_JOB)
-        job.is_removed = true;
-    else
+    if (op->state == READ_MISSING_JOB) {
+        job.is_removed |= is_removed(op->core, entry);
+        job.was_overdue |= entry->is_newly_overdue;
+    } else {
         hf_job_retire(&job, hf_job_entry_is_held(entry), now_ms(op->core));
+    }
     op->state = WRITE_JOB;
     hf_job_send_write(op, &job);
 }
@@ -207,7 +235,7 @@ static void mark_silent(struct hf_op *op)
 
 static void answer(struct hf_op *op, struct hf_send *send)
 {
-    op->core->cron_expiry_at = hf_time_add(op->core->now, PAUSE);
+    op->core->cron_expiry.next_at = hf_time_add(op->core->now, PAUSE);
     if (send->store.outcome != HF_OUTCOME_COMMITTED || !op->txn.branch.held ||
         !op->core->jobs.is_loaded)
         hf_op_end(op);
@@ -221,7 +249,7 @@ static void answer(struct hf_op *op, struct hf_send *send)
         change_job(op);
 }
 
-void hf_cron_expire(struct hf_core *core, struct hf_duration served_for)
+void hf_cron_expire(struct hf_core *core)
 {
     static const struct hf_op_kind expiry = {
         .name = "CRON_REVIEW",
@@ -230,11 +258,10 @@ void hf_cron_expire(struct hf_core *core, struct hf_duration served_for)
     };
     struct hf_op *op;
 
-    if (served_for.ns < ABSENCE.ns ||
-        (core->cron_expiry_at.ns &&
-         !hf_time_reached(core->cron_expiry_at, core->now)))
+    if (core->cron_expiry.next_at.ns &&
+        !hf_time_reached(core->cron_expiry.next_at, core->now))
         return;
-    core->cron_expiry_at = hf_time_add(core->now, PAUSE);
+    core->cron_expiry.next_at = hf_time_add(core->now, PAUSE);
     op = hf_op_new(core, &expiry, NULL);
     if (op)
         expire_next_job(op);

@@ -4,8 +4,10 @@
  *
  * - A list that was not sent for 15 minutes is *silent*.
  * - A day later it is deleted, and the jobs that belong to its host are
- * retired.
+ *   retired.
  * - A job that has been in no list for 15 minutes is *removed*.
+ * - A job that was seen overdue is marked so. Just after an outage no other job
+ *   is overdue, because delayed runs are still arriving.
  *
  * An arbiter counts only minutes that it has seen itself, on its steady clock,
  * and in which the store has served. So an outage or a step of the clock raises
@@ -19,8 +21,25 @@
 
 struct hf_core;
 
-/* Start an expiry pass if one is due. The index of jobs must be current.
- * `served_for` is how long the store has served without an outage. */
-void hf_cron_expire(struct hf_core *core, struct hf_duration served_for);
+/* It begins as zeros. */
+struct hf_cron_expiry {
+    /* Without another poll that the store serves, an outage begins then. */
+    struct hf_time outage_at;
+    /* The end of the last outage, or else our start, on both clocks. */
+    struct hf_time resumed_at;
+    int64_t resumed_ms;
+    struct hf_time next_at; /* No pass starts before this time. */
+};
+
+/* In an arbiter: record that the store has answered a JOB_LIST. With
+ * `is_serving`, that was a poll, and the store takes writes too. */
+void hf_cron_note_answer(struct hf_core *core, bool is_serving);
+
+/* Return when grants resumed, in ms since 1970, if that was within the last two
+ * minutes. Otherwise return 0. */
+int64_t hf_cron_just_resumed_ms(const struct hf_core *core);
+
+/* Start an expiry pass if one is due. The index of jobs must be current. */
+void hf_cron_expire(struct hf_core *core);
 
 #endif

@@ -108,6 +108,7 @@ static void cache_epoch(struct hf_op *op, const struct hf_epoch_record *record,
     seal->known = true;
     seal->sealed = sealed != HF_ERR_OK;
     seal->epoch = record ? record->epoch : 0;
+    seal->began_ms = record ? record->at_wall_ms : 0;
     seal->barrier = record ? record->barrier : (struct hf_policy_barrier){0};
     seal->revision = revision;
     seal->identity = op->u.seal.identity;

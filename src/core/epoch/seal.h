@@ -21,6 +21,7 @@ struct hf_seal {
     /* The error to report if `sealed` or `failed` is set. */
     struct hf_error why;
     uint32_t epoch;
+    int64_t began_ms;  /* when that epoch began, in ms since 1970 */
     uint64_t revision; /* the last-change revision of the epoch record */
     struct hf_store_identity identity;
     /* The operation that is reading the epoch record now, or NULL. */

@@ -47,7 +47,8 @@ static bool is_since(int64_t started_ms, int64_t since_ms)
     return started_ms && started_ms >= since_ms;
 }
 
-bool hf_job_is_duplicate(const struct hf_job *job, const struct hf_job_run *run)
+static bool is_period_used(const struct hf_job *job,
+                           const struct hf_job_run *run)
 {
     const struct hf_job_run *counted = &job->counted.run;
     int64_t minute_ms = run->started_ms - run->started_ms % HF_PERIOD_MINUTE;
@@ -61,6 +62,30 @@ bool hf_job_is_duplicate(const struct hf_job *job, const struct hf_job_run *run)
      * is only one attempt in a minute. */
     return is_since(job->success_started_ms, run->period_start_ms) ||
            is_since(counted->started_ms, MAX(minute_ms, run->period_start_ms));
+}
+
+/* Return whether `other` has done the work of a run that an outage has delayed.
+ */
+static bool replaces(const struct hf_job_run *other,
+                     const struct hf_job_run *run)
+{
+    return run->scheduled_ms && !is_same_run(other, run) &&
+           other->started_ms >= run->scheduled_ms;
+}
+
+bool hf_job_is_duplicate(const struct hf_job *job, const struct hf_job_run *run,
+                         struct hf_job_start *earlier)
+{
+    if (is_period_used(job, run) || replaces(&job->counted.run, run))
+        *earlier = job->counted;
+    else if (replaces(&job->unfinished.run, run))
+        *earlier = job->unfinished;
+    else if (replaces(&job->last.who.run, run) &&
+             job->last.result.ending != HF_ENDING_NOT_STARTED)
+        *earlier = hf_job_start_of(&job->last.who);
+    else
+        return false;
+    return true;
 }
 
 static const char *base_name(const char *path)
@@ -78,14 +103,15 @@ static bool is_other_user(const struct hf_job_start *start,
                                       strcmp(start->host, who->host) == 0);
 }
 
-bool hf_job_is_other(const struct hf_job *job, const struct hf_holder *who)
+bool hf_job_is_other(const struct hf_job_start *earlier,
+                     const struct hf_holder *who)
 {
-    const struct hf_job_start *counted = &job->counted;
-
-    /* A program may have different paths, so only its base name counts. */
-    return strcmp(base_name(counted->program), base_name(who->program)) != 0 ||
-           is_other_user(counted, who) ||
-           counted->run.period_ms != who->run.period_ms;
+    /* A program may have different paths, so only its base name counts. A run
+     * by hand has no period. */
+    return strcmp(base_name(earlier->program), base_name(who->program)) != 0 ||
+           is_other_user(earlier, who) ||
+           (earlier->run.period_ms &&
+            earlier->run.period_ms != who->run.period_ms);
 }
 
 static void count_failure(struct hf_job *job)
@@ -118,7 +144,7 @@ void hf_job_retire(struct hf_job *job, bool is_running, int64_t now_ms)
     job->expected_by[0] = job->output[0] = '\0';
     job->failures = 0;
     job->listed_ms = 0;
-    job->is_removed = false;
+    job->is_removed = job->was_overdue = false;
     job->due = (struct hf_due){.since_ms = now_ms, .is_forgotten = true};
 }
 
@@ -193,6 +219,7 @@ static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
     if (job->failures && has_succeeded(&run->result))
         job->recovery = recovery_from(&job->last, now_ms);
     job->last = *run;
+    job->was_overdue = false;
     job->output[0] = '\0';
     job->has_new_outcome = true;
     if (job->due.is_forgotten && run->who.since_wall_ms > job->due.since_ms)

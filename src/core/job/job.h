@@ -64,6 +64,8 @@ struct hf_job {
     int64_t listed_ms;
     /* No host has listed the job for a while; see core/cron/cron_expiry.h. */
     bool is_removed;
+    /* An arbiter has seen the job overdue since its last outcome. */
+    bool was_overdue;
 
     /* The end of what `last` has printed, if it failed; see op_output.c. */
     char output[HF_OUTPUT_SIZE];
@@ -97,13 +99,15 @@ static inline bool hf_job_needs_sync(const struct hf_job_run *run)
  */
 void hf_job_drop_future_starts(struct hf_job *job, int64_t now_ms);
 
-/* Return whether `run` must be skipped, because its period has had its run. */
-bool hf_job_is_duplicate(const struct hf_job *job,
-                         const struct hf_job_run *run);
+/* Return whether `run` must be skipped, because its period or its scheduled
+ * time has had its run. If so, that run is put into *earlier. */
+bool hf_job_is_duplicate(const struct hf_job *job, const struct hf_job_run *run,
+                         struct hf_job_start *earlier);
 
 /* Return whether `who` has another program, user or length of period than the
- * run that counts. */
-bool hf_job_is_other(const struct hf_job *job, const struct hf_holder *who);
+ * run that makes it a duplicate. */
+bool hf_job_is_other(const struct hf_job_start *earlier,
+                     const struct hf_holder *who);
 
 /* Return what a job's record keeps of the start of the run of `who`. */
 struct hf_job_start hf_job_start_of(const struct hf_holder *who);

@@ -21,6 +21,7 @@ struct hf_op;
 struct hf_job_entry {
     struct hf_job_facts facts;
     bool has_output;
+    bool is_newly_overdue; /* It was seen overdue, and its record lacks that. */
     /* When the index first had the time from which facts.due counts. */
     struct hf_time due_seen_at;
     /* When the job was last seen in a list, or else first had facts.listed_ms.

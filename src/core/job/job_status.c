@@ -42,6 +42,7 @@ struct hf_job_facts hf_job_facts_of(const struct hf_job *job)
         .healthy_ms = job->healthy_ms,
         .listed_ms = job->listed_ms,
         .is_removed = job->is_removed,
+        .was_overdue = job->was_overdue,
         .is_damaged = !job->version,
         .is_unfinished = job->unfinished.run.started_ms != 0,
         .has_outcome = job->last.result.ending != HF_ENDING_UNKNOWN,
@@ -234,13 +235,22 @@ static void check_overdue(const struct hf_job_situation *situation,
     status->is_overdue |= has_missed_interval(situation);
 }
 
+/* Return whether an outage has just ended, which may have delayed a run. */
+static bool may_be_delayed(const struct hf_job_situation *situation)
+{
+    const struct hf_job_facts *facts = &situation->facts;
+
+    return !facts->was_overdue &&
+           MAX(facts->listed_ms, facts->due.since_ms) < situation->resumed_ms;
+}
+
 struct hf_job_status hf_job_status_of(const struct hf_job_situation *situation)
 {
     struct hf_job_status status = {.cost = 1};
 
     if (situation->facts.listed_ms)
         choose_lines(situation, &status);
-    if (!situation->freeze)
+    if (!situation->freeze && !may_be_delayed(situation))
         check_overdue(situation, &status);
     status.state = state_of(situation, &status);
     return status;
@@ -325,7 +335,9 @@ static void explain_missed_time(struct hf_job_info *to,
         add_why(to, "every host with its line is silent, such as %s",
                 host_of(status->line));
     else
-        add_why(to, "check cron and lockctl doctor on %s",
+        add_why(to,
+                "on %s, check cron and lockctl doctor, and start it with "
+                "lockctl run",
                 host_of(status->line));
 }
 

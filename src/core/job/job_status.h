@@ -20,11 +20,12 @@ struct hf_job_facts {
     int64_t active_ms;
     int64_t counted_ms;   /* the start of the last run with a period */
     int64_t recovered_ms; /* at_ms of struct hf_recovery */
-    /* These four are as in struct hf_job. */
+    /* These five are as in struct hf_job. */
     int64_t success_started_ms;
     int64_t healthy_ms;
     int64_t listed_ms;
     bool is_removed;
+    bool was_overdue;
 
     bool is_damaged; /* The record cannot be parsed. */
     bool
@@ -49,6 +50,7 @@ struct hf_job_situation {
     const struct hf_freezes *freezes;
     const struct hf_freezes *past_freezes;
     int64_t now_ms;
+    int64_t resumed_ms; /* see hf_cron_just_resumed_ms */
 };
 
 struct hf_job_status {

@@ -39,6 +39,7 @@ static const struct hf_field fields[] = {
     FIELD("uid", last.who.uid, U32),
     FIELD("program", last.who.program, TEXT),
     FIELD("note", last.who.note, TEXT),
+    FIELD("started_ms", last.who.run.started_ms, I64),
     FIELD("ended_ms", ended_ms, I64),
     FIELD("since_wall_ms", last.who.since_wall_ms, I64),
     HF_FIELD_NAMES_AS("outcome", struct hf_job, last.result.ending, OPTIONAL,
@@ -61,6 +62,7 @@ static const struct hf_field fields[] = {
     FIELD("expected_by", expected_by, TEXT),
     FIELD("listed_ms", listed_ms, I64),
     FIELD("removed", is_removed, BOOL),
+    FIELD("overdue", was_overdue, BOOL),
     FIELD("output", output, TEXT),
     HF_FIELD_IGNORE_OTHERS,
 };

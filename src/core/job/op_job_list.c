@@ -119,6 +119,7 @@ static struct hf_job_situation situation_of(const struct hf_op *op,
         .freezes = &core->seal.freezes,
         .past_freezes = &op->u.job_list.past_freezes,
         .now_ms = op->request->out.jobs.now_ms,
+        .resumed_ms = hf_cron_just_resumed_ms(core),
     };
 
     situation.facts.due = hf_job_entry_due(core, entry);
@@ -148,6 +149,11 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
     situation = situation_of(op, entry);
     status = hf_job_status_of(&situation);
     *cost += status.cost;
+    if (status.is_overdue && !entry->facts.was_overdue &&
+        !entry->is_newly_overdue) {
+        entry->is_newly_overdue = true;
+        op->core->cron_expiry.next_at = op->core->now;
+    }
     if (situation.lines)
         entry->listed_at = op->core->now;
     if (!in->after[0])
@@ -161,8 +167,8 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
     return add_job(op, entry, &situation);
 }
 
-/* An arbiter's own poll also counts the hosts, and starts the expiry pass. */
-static void finish_poll(struct hf_op *op)
+/* An arbiter's own poll also counts the hosts. */
+static void count_hosts(struct hf_op *op)
 {
     const struct hf_cron_index *lists = &op->core->jobs.cron;
     struct hf_jobs_out *out = &op->request->out.jobs;
@@ -174,8 +180,6 @@ static void finish_poll(struct hf_op *op)
         out->silent_hosts += host.is_silent;
         out->failing_hosts += host.problem[0] != '\0';
     }
-    if (!out->is_sealed)
-        hf_cron_expire(op->core, op->request->in.jobs.served_for);
 }
 
 /* Examine the jobs from the cursor on, for one step. */
@@ -206,9 +210,19 @@ static void scan(struct hf_op *op)
             return;
         }
     }
-    if (request->in.jobs.served_for.ns)
-        finish_poll(op);
+    if (request->in.jobs.is_poll)
+        count_hosts(op);
+    if (op->core->options.in_arbiter && !out->is_sealed)
+        hf_cron_expire(op->core);
     hf_op_finish(op, HF_ANSWER_DONE);
+}
+
+/* A store that is full answers the poll, but takes no list from a host. */
+static bool is_serving(const struct hf_core *core)
+{
+    const struct hf_store_status *status = core->options.traits.status;
+
+    return !core->seal.sealed && !(status && status->no_grants[0]);
 }
 
 static void scan_when_current(struct hf_op *op)
@@ -217,6 +231,9 @@ static void scan_when_current(struct hf_op *op)
 
     if (!hf_job_index_require(op, &op->u.job_list.wait))
         return;
+    if (op->core->options.in_arbiter)
+        hf_cron_note_answer(op->core, op->request->in.jobs.is_poll &&
+                                          is_serving(op->core));
     if (crontabs && !op->core->jobs.cron.count &&
         !hf_job_index_add_crontabs(op->core, crontabs))
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the crontabs");

@@ -20,6 +20,8 @@ static const char *find_mistake(const struct hf_request *request)
 
     if ((uint64_t)(run->started_ms | asked->clock_ms) >> 48)
         return "started_ms and clock_ms are times in ms since 1970";
+    if (run->scheduled_ms < 0 || run->scheduled_ms > run->started_ms)
+        return "scheduled_ms must not be later than started_ms";
     if (!run->period_ms && (run->period_start_ms || run->may_repeat))
         return "period_start_ms and may_repeat need period_ms";
     if (!run->period_ms)
@@ -147,15 +149,29 @@ static void get_job(const struct hf_op *op, struct hf_job *job)
         job, MAX(asked->clock_ms + waited_ms, op->core->wall.ns / 1000000));
 }
 
+/* A delayed run may have slept through the seal of a restore, and a restored
+ * store may have forgotten the run of another host. */
+static bool is_older_than_epoch(const struct hf_op *op)
+{
+    int64_t scheduled_ms = op->request->in.acquire.run.scheduled_ms;
+
+    return scheduled_ms && scheduled_ms < op->core->seal.began_ms;
+}
+
 bool hf_acquire_job_refuses(const struct hf_op *op)
 {
+    const struct hf_job_run *run;
+    struct hf_job_start earlier;
     struct hf_job job;
 
-    if (!hf_acquire_is_job(op) || !op->request->in.acquire.run.period_ms)
+    if (!hf_acquire_is_job(op))
+        return false;
+    run = &op->request->in.acquire.holder.run;
+    if (!run->period_ms && !run->scheduled_ms)
         return false;
     get_job(op, &job);
     return op->job.is_damaged || hf_job_has_no_room(op) ||
-           hf_job_is_duplicate(&job, &op->request->in.acquire.holder.run);
+           hf_job_is_duplicate(&job, run, &earlier) || is_older_than_epoch(op);
 }
 
 void hf_acquire_refuse_run(struct hf_op *op)
@@ -176,16 +192,24 @@ void hf_acquire_refuse_run(struct hf_op *op)
         hf_job_fail_for_room(op);
         return;
     }
+    get_job(op, &job);
+    if (!hf_job_is_duplicate(&job, &request->in.acquire.holder.run,
+                             &out->earlier)) {
+        hf_op_fail(op, HF_ERR_SEALED,
+                   "the store was restored or its epoch advanced after %s was "
+                   "due, so it may have run; if it has not, use lockctl run",
+                   request->key);
+        return;
+    }
     hf_trace(
         op,
         "busy: the job has had its run in this period, so this is a duplicate");
-    get_job(op, &job);
     free(out->blockers.infos);
     memset(&out->blockers, 0, sizeof(out->blockers));
     out->position = 0;
     out->is_duplicate = true;
-    out->is_other_job = hf_job_is_other(&job, &request->in.acquire.holder);
-    out->earlier = job.counted;
+    out->is_other_job =
+        hf_job_is_other(&out->earlier, &request->in.acquire.holder);
     hf_list_count_refusal(op);
     hf_op_finish(op, HF_ANSWER_BUSY);
 }

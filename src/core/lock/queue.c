@@ -106,6 +106,7 @@ static void prepare_next_holder(struct hf_op *op,
  */
 static bool may_hand_to(const struct hf_op *op, const struct hf_holder *who)
 {
+    struct hf_job_start earlier;
     struct hf_job job;
 
     if (!hf_job_grant_puts_record(who, op->job.revision != 0))
@@ -115,7 +116,7 @@ static bool may_hand_to(const struct hf_op *op, const struct hf_holder *who)
     hf_job_get(op, &job);
     if (op->u.release.ends_run)
         hf_job_end(&job, &op->u.release.run, op->core->wall.ns / 1000000);
-    return !hf_job_is_duplicate(&job, &who->run);
+    return !hf_job_is_duplicate(&job, &who->run, &earlier);
 }
 
 void hf_queue_next_holders(struct hf_op *op,
