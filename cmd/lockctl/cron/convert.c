@@ -236,8 +236,9 @@ static void write_name(struct conversion *conversion,
     obstacle = find_obstacle(conversion, line, proposal->name);
     copy_until(conversion, line->end);
     if (obstacle)
-        lockctl_note("line %u gets no name, because %s", line->number,
-                     obstacle);
+        lockctl_note("line %u gets no name, because %s; lockrun refuses it "
+                     "until you correct that",
+                     line->number, obstacle);
     else
         (void)hf_buf_printf(conversion->out, " # job: %s", proposal->name);
 }
@@ -251,6 +252,30 @@ static bool is_before_wrapped_line(const struct crontab_line *line)
         line++;
     return line < end && is_wrapped(line) &&
            !line->settings.has_lockrun_as_shell;
+}
+
+/* Completes the crontab's own LOCKRUN_OPTIONS. A filter has no arbiter, so it
+ * knows only the scopes of the built-in classes. */
+static void add_namespace(struct conversion *conversion,
+                          const struct crontab_line *line)
+{
+    struct shell_call call;
+    const struct lockrun_options *options = &call.options;
+    const struct hf_class *class;
+    struct hf_error ignored;
+
+    if (!as_shell_parse(line->value, "true # job: any", &call, &ignored)) {
+        class = hf_class_built_in(options->class_name);
+        copy_until(conversion, line->end);
+        if (!options->namespace && class && class->fleet)
+            (void)hf_buf_printf(conversion->out, " --namespace=%s",
+                                conversion->namespace);
+        else if (options->namespace &&
+                 strcmp(options->namespace, conversion->namespace) != 0)
+            lockctl_note("line %u keeps the namespace that it has",
+                         line->number);
+    }
+    shell_words_clear(&call.words);
 }
 
 static void convert_variable(struct conversion *conversion,
@@ -269,18 +294,14 @@ static void convert_variable(struct conversion *conversion,
         conversion->has_lockrun_as_shell = line->settings.has_lockrun_as_shell;
     } else if (strcmp(line->variable, "LOCKRUN_SHELL") == 0) {
         conversion->real_shell = *value ? value : "/bin/sh";
+    } else if (*value && hf_word_index("CRON_TZ RANDOM_DELAY", " ",
+                                       line->variable) >= 0) {
+        lockctl_note("line %u: the lines below %s will not be watched, and an "
+                     "outage will skip them",
+                     line->number, line->variable);
     } else if (strcmp(line->variable, "LOCKRUN_OPTIONS") == 0) {
         conversion->has_options = *value;
-        copy_until(conversion, line->end);
-        /* A namespace would change the keys of named lines for each host. */
-        if (strstr(value, "--class") && !strstr(value, "--class=default") &&
-            !strstr(value, "--namespace") && !strstr(value, "--key"))
-            (void)hf_buf_printf(conversion->out, " --namespace=%s",
-                                conversion->namespace);
-        else if (strstr(value, "--namespace") &&
-                 !strstr(value, conversion->namespace))
-            lockctl_note("line %u keeps the namespace that it has",
-                         line->number);
+        add_namespace(conversion, line);
     }
 }
 
@@ -290,19 +311,6 @@ static bool runs_in_background(const char *command)
 
     while (shell_scan_next(&scan)) {
         if (scan.kind == SHELL_SEPARATOR && shell_scan_is(&scan, "&"))
-            return true;
-    }
-    return false;
-}
-
-static bool controls_service(const char *command)
-{
-    struct shell_scan scan = {.rest = command};
-
-    while (shell_scan_next(&scan)) {
-        if (scan.kind == SHELL_PROGRAM &&
-            (hf_begins_with(scan.text, "/etc/init.d/") ||
-             shell_scan_is(&scan, "service supervisorctl systemctl")))
             return true;
     }
     return false;
@@ -345,6 +353,7 @@ find_same_lock_file(const struct crontab_line *line)
 static void warn_about(const struct crontab_line *line)
 {
     const struct crontab_line *first = first_equal(line);
+    static const struct hf_zone utc = {.count = 1};
     const struct crontab_line *rival = find_same_lock_file(line);
 
     if (rival)
@@ -353,11 +362,6 @@ static void warn_about(const struct crontab_line *line)
                      "that lock by lockrun --key=NAME --, with one NAME for "
                      "both, and with -w TIME if it should wait",
                      line->number, rival->number);
-    if (controls_service(line->command))
-        lockctl_note(
-            "line %u controls a service, but will run on only one host; to run "
-            "it on each, put it below LOCKRUN_OPTIONS=--class=default",
-            line->number);
     if (first != line && strcmp(first->schedule, line->schedule) == 0)
         lockctl_note("line %u equals line %u, so the two no longer run side by "
                      "side; for that, give them different names",
@@ -370,16 +374,14 @@ static void warn_about(const struct crontab_line *line)
         lockctl_note("line %u: its schedule is not understood, so it will not "
                      "be watched",
                      line->number);
+    else if (hf_schedule_next(line->schedule, &utc, 0) == HF_SCHEDULE_NEVER)
+        lockctl_note("line %u: its schedule never comes", line->number);
     if (exit_status_is_replaced(line->command))
         lockctl_note("line %u: " EXIT_STATUS_REPLACED "; remove that ending",
                      line->number);
     if (exit_status_is_lost_in_pipe(line->command))
         lockctl_note("line %u: only the last program of a pipeline can make it "
                      "fail; with bash, begin with set -o pipefail",
-                     line->number);
-    if (!rival && exit_status_has_guard(line->command))
-        lockctl_note("line %u: if its test or lock skips the work on one host, "
-                     "no other host runs it instead; remove that guard",
                      line->number);
 }
 
@@ -403,6 +405,11 @@ static void convert_lines(struct conversion *conversion)
     copy_until(conversion, size);
     if (conversion->text[size - 1] != '\n')
         (void)hf_buf_add_str(conversion->out, "\n");
+    lockctl_note(
+        "each named line will now run on only one host; keep lines that each "
+        "host needs, such as reloads and clean-ups, in another file");
+    lockctl_note("if a program writes this crontab, change it there, or it "
+                 "will be overwritten");
     if (conversion->has_options && !strstr(conversion->text, "--max-run"))
         lockctl_note("a job that hangs blocks its later runs; add a limit such "
                      "as --max-run=2h to LOCKRUN_OPTIONS");
@@ -454,6 +461,11 @@ int lockctl_cron_convert(struct lockctl *ctl)
     else if (!text.size || strlen(text.data) != text.size)
         status = lockctl_failf(
             HF_ERR_USAGE, "the input is empty, or is no text; give a crontab");
+    else if (strchr(text.data, '\r'))
+        status = lockctl_failf(
+            HF_ERR_USAGE,
+            "the crontab has carriage returns, which cron takes for a part of "
+            "each command; remove them with tr -d '\\r'");
     else
         status = convert(ctl, text.data);
     hf_buf_clear(&text);

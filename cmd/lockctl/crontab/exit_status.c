@@ -44,16 +44,3 @@ bool exit_status_is_lost_in_pipe(const char *line)
     }
     return false;
 }
-
-bool exit_status_has_guard(const char *line)
-{
-    struct shell_scan scan = {.rest = line};
-
-    while (shell_scan_next(&scan)) {
-        if (shell_scan_runs(
-                &scan,
-                "[ [[ command flock mountpoint pgrep pidof run-one test"))
-            return true;
-    }
-    return false;
-}

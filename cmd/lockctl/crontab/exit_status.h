@@ -15,8 +15,4 @@ bool exit_status_is_replaced(const char *line);
 /* Whether the line has a pipeline whose first program may fail unnoticed. */
 bool exit_status_is_lost_in_pipe(const char *line);
 
-/* Whether the line has a condition or a lock that may skip the work on one
- * host. */
-bool exit_status_has_guard(const char *line);
-
 #endif
