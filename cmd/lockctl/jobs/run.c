@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/launch.h"
 #include "base/spelling.h"
+#include "base/words.h"
 #include "client/job/cron.h"
 #include "client/open.h"
 #include "cmd/lockctl/context/call.h"
@@ -111,18 +112,32 @@ static bool set_variables(const struct crontab *crontab, size_t count)
     return true;
 }
 
-/* Cron gets these files from pam_env(8). Their syntax is that of a crontab's
- * variables. */
+/* Cron gets these files from pam_env(8). That drops "export", a comment and one
+ * pair of quotes, and expands nothing. */
 static bool set_variables_of_file(const char *path)
 {
     struct hf_buf text = HF_BUF_INIT(CRONTAB_BYTES_MAX);
-    struct crontab file = {.text = NULL};
-    bool is_set;
+    bool is_set = true;
 
     (void)hf_file_read(AT_FDCWD, path, &text);
-    file.text = hf_buf_take(&text);
-    is_set = crontab_parse(&file) && set_variables(&file, file.count);
-    crontab_clear(&file);
+    for (char *rest = text.data; rest && is_set;) {
+        char *value = strsep(&rest, "\n");
+        const char *name;
+
+        value += strspn(value, " \t");
+        if (hf_begins_with(value, "export "))
+            value += strlen("export ");
+        value[strcspn(value, "#")] = '\0';
+        name = strsep(&value, "=");
+        if (value && (*value == '"' || *value == '\'')) {
+            size_t size = strlen(++value);
+
+            if (size && strchr("\"'", value[size - 1]))
+                value[size - 1] = '\0';
+        }
+        is_set = strpbrk(name, " \t") || set(name, value);
+    }
+    hf_buf_clear(&text);
     return is_set;
 }
 
@@ -132,11 +147,11 @@ static bool set_environment(const struct crontab_line *line, const char *store)
 {
     const char *config = getenv("HOLDFAST_CONFIG");
 
-    return !clearenv() && set_variables_of_file("/etc/environment") &&
+    return !clearenv() && set("PATH", "/usr/bin:/bin") &&
+           set_variables_of_file("/etc/environment") &&
            set_variables_of_file("/etc/default/locale") &&
            set("HOLDFAST_STORE", store) && set("HOLDFAST_CONFIG", config) &&
-           set("PATH", "/usr/bin:/bin") && set("SHELL", "/bin/sh") &&
-           set("HOME", line->account->home) &&
+           set("SHELL", "/bin/sh") && set("HOME", line->account->home) &&
            set_variables(line->crontab,
                          (size_t)(line - line->crontab->lines)) &&
            set("LOGNAME", line->user) && set(HF_BY_HAND_VARIABLE, "1");
