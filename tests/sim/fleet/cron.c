@@ -6,9 +6,11 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "client/session/session.h"
+#include "cmd/lockrun/fsm/fsm.h"
 #include "tests/sim/fleet/cron_checker.h"
 #include "tests/sim/fleet/http_client.h"
+#include "tests/sim/fleet/network.h"
+#include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/task.h"
 
 /* Any two clocks then differ by less than the 3 s that lockctl jobs accepts. */
@@ -35,122 +37,178 @@ static bool call(const struct host *host, struct hf_request *request)
 
     transport->ops->close(transport);
     if (!is_done && !task_is_killed())
-        cron_check_failure(sent_at, &request->error);
+        cron_check_failure(host, sent_at, &request->error);
     return is_done;
 }
 
 /* ---- lockrun ---- */
 
-struct client {
+/* The shell of lockrun's state machine. */
+struct process {
+    struct fsm fsm;
     struct cron_attempt *attempt;
-    struct machine *machine;
-    struct hf_session *session;
+    const struct host *host;
+    int64_t job_ends_at;
 };
 
-/* Return the next event that needs an action, or none at the time `until`. */
-static enum hf_session_event next_event(const struct client *client,
-                                        int64_t until)
+static void wait_until(struct process *process, int64_t limit)
 {
-    const struct machine *machine = client->machine;
-
-    while (world.now < until && !task_is_killed()) {
-        enum hf_session_event event = hf_session_next(
-            client->session, machine_steady(machine), machine_wall(machine));
-
-        if (event == HF_SESSION_NO_EVENT)
-            task_wait(MIN(until, machine_when(machine, hf_session_wake_at(
-                                                           client->session))));
-        else if (event != HF_SESSION_DOUBT && event != HF_SESSION_RENEWED)
-            return event;
-    }
-    return HF_SESSION_NO_EVENT;
+    task_wait(MIN(limit, machine_when(process->host->machine,
+                                      fsm_wake_at(&process->fsm))));
 }
 
-/* Describe the run as lockrun does if cron has started it in the class batch.
- */
-static struct hf_session_want describe_run(const struct client *client)
+static void wait_for_event(struct process *process)
 {
-    const struct cron_line *line = client->attempt->line;
-    struct hf_sys *sys = &client->machine->sys;
-    int64_t now_ms = machine_wall(client->machine).ns / MS;
-    struct hf_session_want want = {.mode = HF_EXCLUSIVE,
-                                   .run = {.started_ms = now_ms,
-                                           .period_ms = HF_PERIOD_MINUTE,
-                                           .period_start_ms = hf_schedule_last(
-                                               line->schedule, &zone, now_ms),
-                                           .may_repeat = true}};
-
-    if (!want.run.period_start_ms)
-        want.run.period_start_ms = now_ms - now_ms % HF_PERIOD_MINUTE;
-    snprintf(want.key, sizeof(want.key), "%s", line->key);
-    (void)sys->random(sys, want.run.id, sizeof(want.run.id));
-    return want;
+    wait_until(process, NEVER);
 }
 
-static bool acquire(const struct client *client,
-                    const struct hf_session_want *want)
+static void prepare(struct process *process)
 {
-    if (next_event(client, NEVER) != HF_SESSION_READY)
-        return false;
-    hf_session_acquire(client->session, want, machine_steady(client->machine),
-                       machine_wall(client->machine));
-    return next_event(client, NEVER) == HF_SESSION_GRANTED;
+    struct hf_sys *sys = &process->host->machine->sys;
+    struct hf_job_run run = {.started_ms = process->fsm.wall.ns / MS};
+
+    (void)sys->random(sys, run.id, sizeof(run.id));
+    fsm_set_job_run(&process->fsm, &run);
+    fsm_prepared(&process->fsm, hf_sim_random_next(&chance));
 }
 
-static void run_job(const struct client *client)
+static void sleep_jitter(struct process *process)
 {
-    struct cron_attempt *attempt = client->attempt;
-    const struct machine *machine = client->machine;
-    int64_t ends_at = world.now + between(&chance, MS, attempt->line->job_max);
-    struct hf_result result = {.ending = HF_ENDING_EXIT};
-
-    SAY(machine->name, "%s starts", attempt->line->key);
-    cron_check_start(attempt);
-    if (next_event(client, ends_at) != HF_SESSION_NO_EVENT) {
-        cron_check_failure(world.now - CRON_TTL,
-                           hf_session_error(client->session));
-        result.ending = HF_ENDING_LOST;
-    }
-    if (task_is_killed())
-        return;
-    result.ran_ms = (world.now - attempt->started_at) / MS;
-    hf_session_set_result(client->session, &result);
-    hf_session_release(client->session, machine_steady(machine),
-                       machine_wall(machine));
-    (void)next_event(client, NEVER);
+    task_sleep(process->fsm.delay.ns);
 }
 
-static void run_attempt(void *argument)
+static void await_made_up(void *attempt)
 {
-    struct cron_attempt *attempt = argument;
-    const struct host *host = &fleet.hosts[attempt->host];
-    struct machine *machine = host->machine;
-    struct client client = {.attempt = attempt, .machine = machine};
-    const struct hf_session_want want = describe_run(&client);
-    struct hf_session_options options = {
-        .class_name = "batch", .ttl_ms = CRON_TTL / MS, .grace = {-1}};
-    struct hf_transport *transport;
+    if (sleep_until(cron_owed_by(attempt)))
+        cron_check_made_up(attempt);
+}
 
-    if (!sleep_until(world.now + between(&chance, 0, attempt->line->jitter)))
-        return;
+static void open_store(struct process *process)
+{
+    struct cron_attempt *attempt = process->attempt;
+    struct fsm *fsm = &process->fsm;
+
+    fsm_set_transport(fsm, transport_new(process->host->machine,
+                                         http_client_new(process->host)));
+    if (!attempt->is_by_hand)
+        fsm_set_schedule(fsm, hf_schedule_around(attempt->line->schedule, &zone,
+                                                 fsm->job_run.started_ms));
+    attempt->asked_at = world.now;
+    if (cron_owed_by(attempt) != NEVER)
+        (void)task_start(fleet.bob.machine, await_made_up, attempt);
+}
+
+static void open_session(struct process *process)
+{
+    struct machine *machine = process->host->machine;
+    struct hf_session_options options = {.ttl_ms = 0};
+
     snprintf(options.holder.host, sizeof(options.holder.host), "%s",
              machine->name);
     (void)machine->sys.random(&machine->sys, options.random,
                               sizeof(options.random));
-    transport = transport_new(machine, http_client_new(host));
-    client.session = hf_session_new(transport, &options);
-    hf_assert(client.session);
-    attempt->asked_at = world.now;
-    if (acquire(&client, &want))
-        run_job(&client);
+    fsm_open_session(&process->fsm, &options);
+}
+
+/* All lines use one class, so the rules that their kinds need are set here. */
+static void choose_key(struct process *process)
+{
+    const struct cron_line *line = process->attempt->line;
+    struct fsm *fsm = &process->fsm;
+    struct hf_job_run run = fsm->job_run;
+    struct hf_class rules = fsm->rules;
+
+    if (line->kind == LINE_OF_FLEET && !process->attempt->is_by_hand) {
+        run.may_repeat = true;
+        run.period_ms = HF_PERIOD_MINUTE;
+        run.period_start_ms = run.started_ms - run.started_ms % run.period_ms;
+    }
+    if (line->kind == LINE_OF_HOST)
+        snprintf(rules.key, sizeof(rules.key), "{host}/{command path}");
+    fsm_set_rules(fsm, &rules);
+    fsm_set_key(fsm, line->key);
+    fsm_set_job_run(fsm, &run);
+}
+
+static void report_delay(struct process *process)
+{
+    SAY(process->host->machine->name, "%s is delayed",
+        process->attempt->line->key);
+    process->attempt->is_delayed = true;
+}
+
+static void start_job(struct process *process)
+{
+    struct cron_attempt *attempt = process->attempt;
+
+    SAY(process->host->machine->name, "%s starts%s", attempt->line->key,
+        attempt->is_by_hand ? " by hand" : "");
+    cron_check_start(attempt);
+    process->job_ends_at =
+        world.now + between(&chance, MS, attempt->line->job_max);
+    fsm_job_started(&process->fsm);
+}
+
+static void watch_job(struct process *process)
+{
+    if (world.now < process->job_ends_at)
+        wait_until(process, process->job_ends_at);
+    else if (process->attempt->line->has_deaths && one_in(&chance, 2))
+        process->attempt->has_died = true;
+    else
+        fsm_job_ended(&process->fsm, &(struct job_end){.status = 0});
+}
+
+static void stop_job(struct process *process)
+{
+    cron_check_failure(process->host, world.now - CRON_TTL,
+                       hf_session_error(process->fsm.session));
+    process->job_ends_at = world.now;
+}
+
+static void (*const performers[ACTION_EXIT + 1])(struct process *) = {
+    [ACTION_WAIT] = wait_for_event,       [ACTION_PREPARE] = prepare,
+    [ACTION_SLEEP_JITTER] = sleep_jitter, [ACTION_OPEN_STORE] = open_store,
+    [ACTION_OPEN_SESSION] = open_session, [ACTION_CHOOSE_KEY] = choose_key,
+    [ACTION_REPORT_DELAY] = report_delay, [ACTION_START_JOB] = start_job,
+    [ACTION_WATCH_JOB] = watch_job,       [ACTION_TERMINATE_JOB] = stop_job,
+    [ACTION_KILL_JOB] = stop_job,
+};
+
+static void run_attempt(void *argument)
+{
+    struct cron_attempt *attempt = argument;
+    const struct cron_line *line = attempt->line;
+    const struct lockrun_options options = {
+        .class_name = "batch",
+        .ttl = {.is_given = true, .duration = {CRON_TTL}},
+        .jitter.duration = {attempt->is_by_hand ? 0 : line->jitter}};
+    struct process process = {.attempt = attempt,
+                              .host = &fleet.hosts[attempt->host]};
+    const struct machine *machine = process.host->machine;
+    struct fsm *fsm = &process.fsm;
+    enum action action = ACTION_NONE;
+
+    fsm_init(fsm, &options);
+    while (action != ACTION_FINISH && !attempt->has_died && !task_is_killed()) {
+        fsm_set_time(fsm, machine_steady(machine), machine_wall(machine));
+        action = fsm_next(fsm);
+        if (performers[action])
+            performers[action](&process);
+    }
     attempt->ended_at = world.now;
-    SAY(machine->name, "%s %s %s", want.key,
-        attempt->started_at == NEVER ? "is skipped" : "has ended",
-        hf_session_error(client.session)->text);
-    hf_session_free(client.session, machine_steady(machine),
-                    machine_wall(machine));
-    transport->ops->close(transport);
-    if (attempt->started_at == NEVER && sleep_until(world.now + CRON_MARGIN))
+    SAY(machine->name, "%s %s %s", line->key,
+        attempt->has_died              ? "dies"
+        : attempt->started_at == NEVER ? "is skipped"
+                                       : "has ended",
+        fsm->error.text);
+    if (attempt->has_died)
+        network_hang_up(task_current());
+    hf_session_free(fsm->session, fsm->now, fsm->wall);
+    if (fsm->transport)
+        fsm->transport->ops->close(fsm->transport);
+    if (attempt->started_at == NEVER && !attempt->is_by_hand &&
+        sleep_until(world.now + CRON_MARGIN))
         cron_check_skip(attempt);
 }
 
@@ -248,7 +306,7 @@ static void ask(enum hf_request_kind kind)
     at = world.now;
     if (is_done && at - asked_at > CRON_MARGIN / 2) {
         /* We cannot tell which time such an answer describes. */
-        cron_check_failure(asked_at,
+        cron_check_failure(&fleet.bob, asked_at,
                            &(struct hf_error){.text = "an answer is slow"});
     } else if (sleep_until(at + CRON_MARGIN) && is_done) {
         if (kind == HF_REQUEST_JOB_LIST)
@@ -294,7 +352,42 @@ static void freeze(void *argument)
     }
 }
 
+static void run_by_hand(void *argument)
+{
+    const struct cron_line *line = argument;
+    struct cron_attempt *attempt;
+
+    if (line->by_hand_at == NEVER || !sleep_until(line->by_hand_at))
+        return;
+    attempt = cron_attempt_new(line, 0);
+    attempt->is_by_hand = true;
+    run_attempt(attempt);
+}
+
 /* ---- faults ---- */
+
+static void add_cuts(const struct host *host, int count)
+{
+    for (size_t i = 0; i < fleet.plan.server_count; i++) {
+        network_link(host->machine, fleet.servers[i].machine)->cuts += count;
+        network_link(fleet.servers[i].machine, host->machine)->cuts += count;
+    }
+    network_retransmit();
+}
+
+static void cut_off(void *argument)
+{
+    const struct host *host = argument;
+    struct interval cut = cron_plan.hosts[host - fleet.hosts].cut;
+
+    if (!cut.until || !sleep_until(cut.from))
+        return;
+    SAY("FAULT", "%s is cut off until %.0f s", host->machine->name,
+        seconds(cut.until));
+    add_cuts(host, 1);
+    if (sleep_until(cut.until))
+        add_cuts(host, -1);
+}
 
 static void restart(void *argument)
 {
@@ -361,17 +454,26 @@ void cron_begin(struct fault *fault)
     for (size_t i = 0; i < fleet.plan.host_count; i++) {
         set_clock_wrong(fleet.hosts[i].machine);
         (void)task_start(fleet.hosts[i].machine, run_cron, &fleet.hosts[i]);
+        (void)task_start(fleet.alice.machine, cut_off, &fleet.hosts[i]);
     }
     for (size_t i = 0; i < fleet.plan.server_count; i++) {
         set_clock_wrong(fleet.servers[i].machine);
         (void)task_start(fleet.alice.machine, restart, &fleet.servers[i]);
     }
-    for (size_t i = 0; i < CRON_LINES; i++)
+    for (size_t i = 0; i < CRON_LINES; i++) {
         (void)task_start(fleet.alice.machine, freeze, &cron_plan.lines[i]);
+        (void)task_start(fleet.hosts[0].machine, run_by_hand,
+                         &cron_plan.lines[i]);
+    }
     (void)task_start(fleet.bob.machine, keep_asking, NULL);
     if (cron_plan.outage_kind == NO_OUTAGE ||
         !sleep_until(cron_plan.outage.from))
         return;
+    if (cron_plan.outage_kind == ETCD_RESTORED) {
+        fault->duration = between(&chance, MINUTE, 10 * MINUTE);
+        operator_restore(fault);
+        return;
+    }
     set_outage(true);
     if (sleep_until(cron_plan.outage.until))
         set_outage(false);

@@ -10,7 +10,6 @@
 #include <sys/param.h>
 
 #include "base/array.h"
-#include "tests/sim/fleet/fleet.h"
 #include "tests/sim/fleet/verdict.h"
 
 #define SURELY CRON_MARGIN
@@ -21,6 +20,10 @@
 #define RECOVERY (20 * SECOND)
 /* How often they look for silent hosts and removed jobs. */
 #define REVIEW (12 * SECOND)
+/* After an outage, a dead run's lease must end, and a delayed run ask again. */
+#define CATCH_UP (RECOVERY + CRON_TTL + 20 * SECOND + MINUTE + CRON_MARGIN)
+/* For this long after an outage, no job becomes overdue. */
+#define RESPITE (2 * MINUTE)
 
 struct sync {
     size_t host;
@@ -78,9 +81,26 @@ static bool may_notice_absence(int64_t from, int64_t until)
            until - from - MAX(outage, 0) >= ABSENCE - CRON_MARGIN;
 }
 
-void cron_check_failure(int64_t since, const struct hf_error *error)
+static bool may_fail_for(size_t host, int64_t from, int64_t until)
 {
-    if (!may_fail(since, world.now))
+    return may_fail(from, until) ||
+           (host < HOSTS_MAX &&
+            interval_meets(cron_plan.hosts[host].cut, from - RECOVERY, until));
+}
+
+static bool may_have_forgotten(int64_t at)
+{
+    return cron_plan.outage_kind == ETCD_RESTORED &&
+           at >= cron_plan.outage.from - CRON_MARGIN;
+}
+
+void cron_check_failure(const struct host *host, int64_t since,
+                        const struct hf_error *error)
+{
+    if (!may_fail_for(host == &fleet.bob || host == &fleet.alice
+                          ? HOSTS_MAX
+                          : (size_t)(host - fleet.hosts),
+                      since, world.now))
         verdict_fail("refused", "there is no outage, but: %s", error->text);
 }
 
@@ -96,6 +116,7 @@ struct cron_attempt *cron_attempt_new(const struct cron_line *line, size_t host)
         .host = host,
         .time = cron_last_time(
             line, world.now + fleet.hosts[host].machine->wall_offset),
+        .begun_at = world.now,
         .asked_at = NEVER,
         .started_at = NEVER,
         .ended_at = NEVER,
@@ -104,12 +125,34 @@ struct cron_attempt *cron_attempt_new(const struct cron_line *line, size_t host)
     return attempt;
 }
 
+static void check_delayed_start(const struct cron_attempt *attempt)
+{
+    const struct cron_line *line = attempt->line;
+
+    if (line->kind == LINE_WITHOUT_PERIOD)
+        verdict_fail("extra", "%s has no period, but starts after a delay",
+                     line->key);
+    EACH_ATTEMPT(other, line)
+    {
+        if (other->started_at != NEVER && other->time >= attempt->time)
+            verdict_fail("extra",
+                         "%s runs %s for %.0f s, although %s has run it since",
+                         name_of(attempt->host), line->key,
+                         seconds(attempt->time), name_of(other->host));
+    }
+}
+
 void cron_check_start(struct cron_attempt *attempt)
 {
+    bool is_once = attempt->line->kind == LINE_OF_FLEET &&
+                   !attempt->is_by_hand && !may_have_forgotten(world.now);
+
+    if (attempt->is_delayed)
+        check_delayed_start(attempt);
     EACH_ATTEMPT(other, attempt->line)
     {
-        if (other->started_at != NEVER && other->time == attempt->time &&
-            other->host != attempt->host)
+        if (is_once && other->started_at != NEVER && !other->is_by_hand &&
+            other->time == attempt->time && other->host != attempt->host)
             verdict_fail("twice", "%s and %s both run %s for %.0f s",
                          name_of(other->host), name_of(attempt->host),
                          attempt->line->key, seconds(attempt->time));
@@ -122,8 +165,53 @@ void cron_check_start(struct cron_attempt *attempt)
  */
 static bool may_be_lost(const struct cron_attempt *attempt)
 {
-    return attempt->asked_at != NEVER &&
-           may_fail(attempt->asked_at, MIN(attempt->ended_at, world.now));
+    return attempt->has_died ||
+           (attempt->asked_at != NEVER &&
+            may_fail_for(attempt->host, attempt->asked_at,
+                         MIN(attempt->ended_at, world.now)));
+}
+
+static int64_t end_of_troubles(const struct cron_attempt *attempt)
+{
+    return MAX(cron_plan.outage.until,
+               cron_plan.hosts[attempt->host].cut.until);
+}
+
+int64_t cron_owed_by(const struct cron_attempt *attempt)
+{
+    const struct cron_line *line = attempt->line;
+    int64_t at = attempt->asked_at, by = end_of_troubles(attempt) + CATCH_UP;
+    /* The outage outlasts the patience of lockrun's first request. */
+    bool is_out =
+        interval_meets(cron_plan.outage, at + MINUTE, at - CRON_MARGIN) ||
+        interval_meets(cron_plan.hosts[attempt->host].cut, at + MINUTE,
+                       at - CRON_MARGIN);
+
+    /* A full store refuses, and a refusal ends the wait. */
+    if (!is_out || attempt->is_by_hand || line->kind == LINE_WITHOUT_PERIOD ||
+        cron_plan.outage_kind == ETCD_FULL ||
+        by > attempt->time + line->every * MINUTE / 2)
+        return NEVER;
+    return by;
+}
+
+void cron_check_made_up(const struct cron_attempt *attempt)
+{
+    const struct cron_line *line = attempt->line;
+
+    if (interval_meets(line->freeze, attempt->asked_at, world.now))
+        return;
+    EACH_ATTEMPT(other, line)
+    {
+        bool has_kept_key = other->ended_at >= end_of_troubles(attempt);
+
+        if (other->started_at != NEVER &&
+            (other->time >= attempt->time || has_kept_key))
+            return;
+    }
+    verdict_fail("dropped",
+                 "%s has had no run for %.0f s, for which %s has asked",
+                 line->key, seconds(attempt->time), name_of(attempt->host));
 }
 
 void cron_check_skip(const struct cron_attempt *attempt)
@@ -132,13 +220,15 @@ void cron_check_skip(const struct cron_attempt *attempt)
     int64_t from = attempt->asked_at - CRON_MARGIN;
 
     /* A lease from before an outage may outlast it. */
-    if (may_fail(from - CRON_TTL, attempt->ended_at) ||
+    if (may_fail_for(attempt->host, from - CRON_TTL, attempt->ended_at) ||
         interval_meets(line->freeze, from, world.now))
         return;
     EACH_ATTEMPT(other, line)
     {
         if ((other->started_at != NEVER || may_be_lost(other)) &&
-            (other->time >= attempt->time || other->ended_at >= from))
+            (other->time >= attempt->time ||
+             other->ended_at >=
+                 from - (may_be_lost(other) ? CRON_TTL + RECOVERY : 0)))
             return;
     }
     verdict_fail("skipped", "%s skips %s, which has had no run for %.0f s",
@@ -252,7 +342,53 @@ static bool may_have_failed(const struct cron_line *line, int64_t at)
 /* The lease of a lost run may outlast the outage by its TTL. */
 static bool may_seem_running(const struct cron_line *line, int64_t at)
 {
+    EACH_ATTEMPT(run, line)
+    {
+        if (may_be_lost(run) &&
+            run->ended_at >= at - CRON_TTL - RECOVERY - CRON_MARGIN)
+            return true;
+    }
     return may_have_failed(line, at) && may_fail(at - CRON_TTL, at);
+}
+
+static bool has_just_ended(struct interval down, int64_t at)
+{
+    return interval_meets(down, at - RESPITE - RECOVERY - CRON_MARGIN, at);
+}
+
+/* Just after an outage, only an alarm that was open before it must be shown. */
+static bool must_be_overdue(const struct cron_line *line, int64_t at)
+{
+    int64_t since = at, earlier;
+
+    do {
+        earlier = since;
+        if (has_just_ended(cron_plan.outage, since))
+            since = MIN(since, cron_plan.outage.from);
+        for (size_t i = 0; i < fleet.plan.server_count; i++) {
+            if (has_just_ended(cron_plan.restarts[i], since))
+                since = MIN(since, cron_plan.restarts[i].from);
+        }
+    } while (since < earlier);
+    for (int64_t time = since; time < at; time += CRON_MARGIN) {
+        if (!is_overdue(line, time, SURELY) || may_seem_running(line, time))
+            return false;
+    }
+    return is_overdue(line, at, SURELY) && !may_seem_running(line, at);
+}
+
+static bool is_hasty(const struct cron_line *line, int64_t at)
+{
+    const struct interval outage = cron_plan.outage;
+
+    if (at < outage.until || at > outage.until + RESPITE - CRON_MARGIN)
+        return false;
+    for (int64_t time = 0; time <= outage.from + CRON_MARGIN;
+         time += CRON_MARGIN) {
+        if (is_overdue(line, time, POSSIBLY))
+            return false;
+    }
+    return outage.until != 0;
 }
 
 static bool has_cause(const struct cron_line *line, int problem, int64_t at)
@@ -279,7 +415,10 @@ static void check_job(const struct cron_line *line,
         if (!has_cause(line, job->state, at))
             verdict_fail("alarm", "%s is %s at %.0f s: %s", line->key, state,
                          seconds(at), job->why);
-    } else if (is_overdue(line, at, SURELY) && !may_seem_running(line, at)) {
+        if (job->state == HF_JOB_OVERDUE && is_hasty(line, at))
+            verdict_fail("hasty", "%s is overdue at %.0f s", line->key,
+                         seconds(at));
+    } else if (must_be_overdue(line, at)) {
         verdict_fail("missed", "%s has missed a run, but is %s at %.0f s",
                      line->key, state, seconds(at));
     } else if (must_notice_absence(unlisted_at(line, SURELY), at)) {
@@ -290,6 +429,8 @@ static void check_job(const struct cron_line *line,
 
 void cron_check_jobs(const struct hf_jobs_out *jobs, int64_t at)
 {
+    if (may_have_forgotten(at))
+        return;
     /* The lines are in the order of their keys, like the answer. */
     for (size_t i = 0; i < CRON_LINES; i++) {
         const struct cron_line *line = &cron_plan.lines[i];
@@ -325,6 +466,8 @@ static void check_host(size_t host, bool is_silent, int64_t at)
 
 void cron_check_hosts(const struct hf_cron_hosts_out *hosts, int64_t at)
 {
+    if (may_have_forgotten(at))
+        return;
     for (size_t host = 0; host < fleet.plan.host_count; host++) {
         size_t i = 0;
 

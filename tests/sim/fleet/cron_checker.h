@@ -6,12 +6,17 @@
  *
  * The names of the checks, and when each fails:
  *   twice: two hosts run a job for one scheduled time.
+ *   extra: a delayed run starts although its line has neither a period nor a
+ *     key of its own, or although any run has started since its time.
+ *   dropped: a time in an outage gets no run, although a host has asked for it,
+ *     and the service has returned in time.
  *   skipped: an attempt does not run its job, although no other run, freeze or
  *     outage explains that.
  *   refused: a request fails or a job is stopped, although there is no outage.
  *   missed: a job is no problem, although a run is missing beyond the grace.
  *   removed: a job is no problem, although no host has listed it for long.
  *   alarm: a job has a problem for which there is no cause.
+ *   hasty: a job becomes overdue just after an outage.
  *   unlisted: an answer lacks a job or a host that has been listed.
  *   dead: a host is not shown as silent, although it has sent nothing for long.
  *   alive: a host is shown as silent too early.
@@ -21,6 +26,7 @@
 
 #include "api/request.h"
 #include "tests/sim/fleet/cron_plan.h"
+#include "tests/sim/fleet/fleet.h"
 
 /* This allows for wrong clocks, the arbiters' polls, and requests in flight. */
 #define CRON_MARGIN (10 * SECOND)
@@ -31,6 +37,10 @@ struct cron_attempt {
     size_t host;
     /* The last scheduled time when cron started it, by its host's clock. */
     int64_t time;
+    int64_t begun_at;
+    bool is_by_hand;
+    bool is_delayed; /* lockrun has said so */
+    bool has_died;
     int64_t asked_at;
     int64_t started_at;
     int64_t ended_at;
@@ -38,15 +48,21 @@ struct cron_attempt {
 };
 
 /* Record an attempt that begins now. The checker owns it, and the caller sets
- * asked_at and ended_at. */
+ * asked_at, ended_at and the flags. */
 struct cron_attempt *cron_attempt_new(const struct cron_line *line,
                                       size_t host);
 /* Report that the job starts. */
 void cron_check_start(struct cron_attempt *attempt);
 /* Report that something which began at `since` has just failed. */
-void cron_check_failure(int64_t since, const struct hf_error *error);
+void cron_check_failure(const struct host *host, int64_t since,
+                        const struct hf_error *error);
 /* Report the end of a CRON_SYNC with the crontab as it was at `sent_at`. */
 void cron_note_sync(size_t host, int64_t sent_at, bool is_done);
+
+/* Return by when an attempt that has just asked must have led to a run in spite
+ * of an outage, or NEVER. At that time, call cron_check_made_up. */
+int64_t cron_owed_by(const struct cron_attempt *attempt);
+void cron_check_made_up(const struct cron_attempt *attempt);
 
 /* Call these three CRON_MARGIN after the event, so that all that happened at
  * about the same time is known. `at` is the time of the answer. */

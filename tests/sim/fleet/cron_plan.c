@@ -3,6 +3,7 @@
 #include "tests/sim/fleet/cron_plan.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "tests/sim/fleet/choice.h"
 #include "tests/sim/fleet/fleet.h"
@@ -70,19 +71,29 @@ static void draw_line(struct hf_sim_random *random, struct cron_line *line)
     else
         snprintf(line->schedule, sizeof(line->schedule), "%d-59/%d * * * *",
                  line->phase, line->every);
-    line->host_count = one_in(random, 3) ? 1 : fleet.plan.host_count;
+    line->kind = (enum cron_line_kind)choose(random, CHOICE_CRON_LINE);
+    line->has_deaths = one_in(random, 5);
+    /* People run by hand what an outage has just cost. */
+    line->by_hand_at = one_in(random, 3)
+                           ? MAX(cron_plan.outage.until, 2 * MINUTE) +
+                                 between(random, 0, MINUTE)
+                           : NEVER;
+    line->host_count = line->kind == LINE_OF_HOST || one_in(random, 3)
+                           ? 1
+                           : fleet.plan.host_count;
     line->jitter = one_in(random, 4) ? 3 * MINUTE : 0;
     line->job_max = PICK(random, lengths);
     line->removed_at = one_in(random, 5) ? draw_time(random) : NEVER;
     if (one_in(random, 3))
         line->freeze =
             draw_interval(random, between(random, MINUTE, 20 * MINUTE));
-    if (!is_calm(line->freeze.from))
+    if (!is_calm(line->freeze.from) || cron_plan.outage_kind == ETCD_RESTORED)
         line->freeze = (struct interval){0, 0};
     line->is_thawed = one_in(random, 2) && is_calm(line->freeze.until);
     world_log(DETAIL_STORY, "PLAN",
-              "%s has \"%s\" on %zu hosts, with a jitter of %.0f s", line->key,
-              line->schedule, line->host_count, seconds(line->jitter));
+              "%s of kind %d has \"%s\" on %zu hosts, with a jitter of %.0f s",
+              line->key, (int)line->kind, line->schedule, line->host_count,
+              seconds(line->jitter));
     if (line->removed_at != NEVER)
         world_log(DETAIL_STORY, "PLAN", "%s is removed at %.0f s", line->key,
                   seconds(line->removed_at));
@@ -100,6 +111,8 @@ static void draw_host(struct hf_sim_random *random, size_t index)
             draw_interval(random, between(random, MINUTE, 22 * MINUTE));
     if (state == CRON_DEAD)
         host->pause = draw_interval(random, CRON_DURATION);
+    if (choose(random, CHOICE_CRON_CUT))
+        host->cut = draw_interval(random, between(random, MINUTE, 20 * MINUTE));
     world_log(DETAIL_STORY, "PLAN",
               "the cron of %s is %.1f s late, and pauses from %.0f to %.0f s",
               fleet.hosts[index].machine->name, seconds(host->lateness),
@@ -125,6 +138,8 @@ void cron_plan_draw(struct hf_sim_random *random)
     if (cron_plan.outage_kind != NO_OUTAGE)
         cron_plan.outage =
             draw_interval(random, choose(random, CHOICE_OUTAGE_S) * SECOND);
+    if (cron_plan.outage_kind == ETCD_RESTORED)
+        cron_plan.outage.until = 2 * CRON_DURATION;
     for (size_t i = 0; i < CRON_LINES; i++)
         draw_line(random, &cron_plan.lines[i]);
 }

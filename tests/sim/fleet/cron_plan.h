@@ -16,7 +16,18 @@
 enum { CRON_LINES = 12 };
 
 enum cron_state { CRON_PUNCTUAL, CRON_LATE, CRON_PAUSED, CRON_DEAD };
-enum cron_outage { NO_OUTAGE, ETCD_DOWN, ETCD_FULL, ARBITERS_PAUSED };
+enum cron_outage {
+    NO_OUTAGE,
+    ETCD_DOWN,
+    ETCD_FULL,
+    ARBITERS_PAUSED,
+    ETCD_RESTORED
+};
+enum cron_line_kind {
+    LINE_OF_FLEET,
+    LINE_OF_HOST,       /* with a key of its only host, and no period */
+    LINE_WITHOUT_PERIOD /* with a key that its hosts share */
+};
 
 /* An interval of time. If it is all zeros, it does not happen. */
 struct interval {
@@ -25,6 +36,7 @@ struct interval {
 };
 
 struct cron_line {
+    enum cron_line_kind kind;
     char key[32];
     char schedule[32];
     /* It is due when the local minute of the day, modulo `every`, is `phase`.
@@ -35,6 +47,8 @@ struct cron_line {
     int64_t jitter;
     int64_t job_max;
     int64_t removed_at; /* from all crontabs, or NEVER */
+    int64_t by_hand_at; /* when a person runs it, or NEVER */
+    bool has_deaths;    /* Some of its runs are killed with their lockrun. */
     struct interval freeze;
     bool is_thawed; /* The freeze does not expire; an operator lifts it. */
 };
@@ -44,6 +58,7 @@ struct cron_host_plan {
     /* Cron starts nothing in this time, and then makes up for each minute. The
      * pause of a dead host lasts to the end. */
     struct interval pause;
+    struct interval cut; /* It reaches no arbiter in this time. */
 };
 
 struct cron_plan {
@@ -52,6 +67,7 @@ struct cron_plan {
     struct cron_host_plan hosts[HOSTS_MAX];
     struct interval restarts[SERVERS_MAX]; /* when each arbiter is down */
     enum cron_outage outage_kind;
+    /* For ETCD_RESTORED it begins with the snapshot, and lasts to the end. */
     struct interval outage;
 };
 
