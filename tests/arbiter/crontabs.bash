@@ -2,7 +2,15 @@
 # Helpers for hosts that have their own crontabs, name and time zone. The test plays cron, and sets
 # the wall clock of the arbiter and all hosts together. Load this file after hosts.bash.
 
-FLEET='--class=batch --namespace=shop/prod'
+# The class of the fleet's lines. The script as-team names a team's own class instead of batch.
+CLASS=${HF_TEAM_CLASS:-batch}
+FLEET="--class=$CLASS --namespace=shop/prod"
+
+# team_class NAME ALLOWED OPERATORS: write the class of a team that owns the keys below NAME/.
+team_class() {
+    printf '%s\n' 'scope: fleet' "reserves: [$1/*]" "allow: [$2]" "operators: [$3]" \
+        'enforcement: advisory' 'quorum_loss: closed' >"$D/classes/$1.yaml"
+}
 
 # crontabs_setup HOST...
 crontabs_setup() {
@@ -12,6 +20,7 @@ crontabs_setup() {
     chmod 755 "$D"
     cd "$D"
     ln -s /bin/sh cron
+    [ "$CLASS" = batch ] || team_class "$CLASS" 'cert:web*, unix:0' unix:daemon
     hosts_start "$@" >enrolled 2>&1
     export TZ=UTC
     for host; do
@@ -26,22 +35,28 @@ crontabs_setup() {
     clock=(env)
 }
 
-# it_is DAY HH:MM: set all clocks to that time of a week to come, in which day 1 is the Monday.
-# The arbiter is restarted for that.
+# it_is DAY HH:MM [OPTION...]: set all clocks to that time of a week to come, in which day 1 is the
+# Monday. The arbiter is restarted for that, $SERVED seconds earlier by its clock.
 it_is() {
     local offset=$((monday + ($1 - 1) * 86400 + $(date -d "1970-01-01 $2" +%s) + 2 - EPOCHSECONDS))
     # libc takes the place of jemalloc, with which libfaketime cannot start.
     clock=(env "LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) libc.so.6"
-        "FAKETIME=+$offset" NO_FAKE_STAT=1 FAKETIME_DONT_FAKE_MONOTONIC=1)
+        "FAKETIME_TIMESTAMP_FILE=$D/offset" FAKETIME_NO_CACHE=1 NO_FAKE_STAT=1 FAKETIME_DONT_FAKE_MONOTONIC=1)
     arbiter() { exec "${clock[@]}" arbiter "$@"; }
-    arbiter_stop
+    gone "$arbiter_pid" || arbiter_stop
+    set_offset $((offset - ${SERVED-180}))
     arbiter_run --store="sqlite:$D/state/lock.db" --classes="$D/classes" \
         --listen="unix:$socket,https:127.0.0.1:$port" --address="localhost:$port" "${@:3}"
+    within 20 has_polled
+    set_offset $offset
 }
+set_offset() { echo "+$1" >"$D/offset.new" && mv "$D/offset.new" "$D/offset"; }
+has_polled() { curl -s --unix-socket "$socket" http://localhost/metrics | grep '^holdfast_jobs{' >/dev/null; }
 
-# at HOST COMMAND...: run COMMAND as root on HOST.
+# at HOST COMMAND...: run COMMAND as root on HOST. If there is a folder "dev", that is its /dev.
 at() {
     on "$1" unshare --mount --uts sh -ec 'hostname "$0"; mount --bind "$0/var" /var
+        [ ! -d dev ] || { mount --rbind /dev all-devices; mount --bind dev /dev; }
         mount --bind "$0/shm" /dev/shm; mount --bind "$0/etc" /etc; exec "$@"' "$1" "${clock[@]}" "${@:2}"
 }
 

@@ -23,21 +23,33 @@ teardown() { arbiter_teardown; }
 
 @test "M02: each namespace has its run, and a name that both have must be spelled out" {
     fires web1 'echo prod >>ran # job: invoices'
-    OPTIONS='--class=batch --namespace=shop/staging' fires web2 'echo staging >>ran # job: invoices'
+    OPTIONS="--class=$CLASS --namespace=shop/staging" fires web2 'echo staging >>ran # job: invoices'
     runs_are prod staging
     [ "$(operator jobs invoices | grep -c '^shop/')" = 2 ]
     for command in history show forget 'freeze --until=1h --reason=x'; do
         exits 64 'may mean shop/prod/invoices or shop/staging/invoices' operator $command invoices
     done
-    OPTIONS=--class=batch exits 78 'needs a --namespace' fires web1 'echo none >>ran'
+    OPTIONS=--class=$CLASS exits 78 'needs a --namespace' fires web1 'echo none >>ran'
 }
 
-@test "a line without a name has one key in any directory, and another for each user" {
-    local line='cd / && nice printenv LOCK_KEY'
-    fires web1 "$line" >key
-    [ "$(<key)" = shop/prod/printenv-b2f7c064 ]
-    exits 75 '' at web2 env -C / LOGNAME=root SHELL=lockrun LOCKRUN_OPTIONS="$FLEET" lockrun -c "$line"
-    AS=app exits 0 shop/prod/printenv- fires web2 "$line"
+@test "N03: a line without a name is refused, by mail and as a problem of its host" {
+    has_crontab web1 '0 3 * * * root certbot renew'
+    exits 64 'the line has no name; end it with "# job: NAME", or' fires web1 'touch ran'
+    [ ! -e ran ]
+    exits 1 'cert:web1: /etc/cron.d/app:3: lockrun refuses this line' operator jobs --check
+}
+
+@test "N04: the steps of a rename run the line once" {
+    fires web1 'echo old >>ran # job: invoices'
+    operator freeze invoices --until=1h --reason=rename
+    it_is 1 03:05
+    exits 87 '' fires web1 'echo old >>ran # job: invoices'
+    fires web2 'echo new >>ran # job: invoices-2'
+    operator forget invoices
+    operator thaw invoices
+    runs_are old new
+    [ "$(operator jobs | grep -o '^shop/\S*')" = shop/prod/invoices-2 ]
+    exits 0 'nothing is frozen' operator ls --frozen
 }
 
 @test "a class for each host runs a named line on each" {
@@ -98,7 +110,7 @@ teardown() { arbiter_teardown; }
 
 @test "forget takes a prefix, but not an empty word" {
     for name in a b; do exits 1 '' fires web1 "false # job: $name"; done
-    OPTIONS='--class=batch --namespace=shop/production' fires web1 'true # job: c'
+    OPTIONS="--class=$CLASS --namespace=shop/production" fires web1 'true # job: c'
     exits 64 empty operator forget ''
     exits 0 $'forgot shop/prod/a\nforgot shop/prod/b' operator forget shop/prod/
     operator jobs --check
@@ -115,6 +127,13 @@ teardown() { arbiter_teardown; }
     [ "$(<home/out)" = $'a  b,,,shop/prod/mail 5%\nx\ny%' ]
     OPTIONS="$FLEET --once-per=day" fires web2 'true # job: mail'
     exits 3 '' at web1 lockctl run shop/prod/mail
+}
+
+@test "N23: lockctl run reads /etc/environment as cron does, and shows a person the output" {
+    printf '%s\n' 'export PROXY=p' 'QUOTED="a b"' '# OFF=1' 'OWN=old' "PATH=$PATH:/opt/app" >web1/etc/environment
+    OPTIONS="$FLEET --output-on-failure" has_crontab web1 OWN=new '0 4 * * * root echo "$PROXY,$QUOTED,$OFF,$OWN,${PATH##*:}" # job: probe'
+    [ -z "$(at web1 lockctl run probe 2>&1)" ]
+    exits 0 'p,a b,,new,/opt/app' at web1 script -qec 'lockctl run probe' /dev/null </dev/null
 }
 
 @test "the success of lockctl run satisfies --until-success, and its failure does not" {
@@ -146,7 +165,7 @@ teardown() { arbiter_teardown; }
 @test "no directory and no user name keeps a line from running" {
     for name in $'a\nb\e\xff' "$(printf 'x%.0s' {1..250})"; do
         mkdir "$name"
-        exits 0 ran at web1 env -C "$name" LOGNAME="$name" SHELL=lockrun LOCKRUN_OPTIONS="$FLEET" lockrun -c 'echo ran'
+        exits 0 ran at web1 env -C "$name" LOGNAME="$name" SHELL=lockrun LOCKRUN_OPTIONS=--class=default lockrun -c 'echo ran'
     done
 }
 

@@ -30,7 +30,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "M03: nor a plain call of lockrun, which a person may still repeat" {
-    local calls=('lockrun --class=batch -- ./job.sh' "cd $D/web1/ && A=1 lockrun --class batch sh '../job.sh' x >>log 2>&1")
+    local calls=("lockrun --class=$CLASS -- ./job.sh" "cd $D/web1/ && A=1 lockrun --class $CLASS sh '../job.sh' x >>log 2>&1")
     printf '#!/bin/sh\nhostname >>%s/ran\n' "$D" | install /dev/stdin job.sh
     printf '0 3 * * * root %s\n' "${calls[@]}" >web2/etc/cron.d/app
     syncs web2
@@ -56,7 +56,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "a late start is known with --expect-every=off, but not if a conditional line has the key too" {
-    local call='lockrun --class=batch --key=k/k true'
+    local call="lockrun --class=$CLASS --key=k/k true"
     printf '%s\n' "0 3 * * * root $call" "0 5 * * * root true && $call" >web2/etc/cron.d/plain
     OPTIONS="$FLEET --expect-every=off"
     has_crontab web2 "0 3 * * * root $line"
@@ -68,11 +68,24 @@ teardown() { arbiter_teardown; }
     at web2 ./cron -c "true && $call; exit"
 }
 
+@test "N06: a script that only shares the key of a line is no late start of that line" {
+    local dump="lockrun --class=$CLASS --key=shop/db sh -c 'echo dump >>ran'"
+    printf '#!/bin/sh\nexec lockrun --class=%s --key=shop/db sh -c "echo vacuum >>ran"\n' $CLASS | install /dev/stdin vacuum
+    printf '%s\n' "0 3 * * * root $dump" '0 5 * * * root ./vacuum' >web2/etc/cron.d/db
+    syncs web2
+    it_is 1 03:00
+    at web1 ./cron -c 'sh -c "$0"; exit' "$dump"
+    it_is 1 05:00
+    exits 75 '' at web2 ./cron -c 'sh -c "$0"; exit' "$dump"
+    at web2 ./cron -c 'sh -c ./vacuum; exit'
+    runs_are dump vacuum
+}
+
 @test "the schedule file is written while no arbiter answers, and only its user may read it" {
     write_crontab web1 "0 3 * * * app $line"
     run at web1 timeout 3 lockctl cron sync --store=unix:/nowhere
     [ "$(stat -c '%u %a' web1/var/lib/holdfast-cron/4242)" = '4242 400' ]
-    grep -Fx 'shop/prod/report 0 3 * * *' web1/var/lib/holdfast-cron/4242
+    grep -Ex '[0-9a-f]+ 0 3 [*] [*] [*]' web1/var/lib/holdfast-cron/4242
 }
 
 # ---- overdue --------------------------------------------------------------------
@@ -154,7 +167,7 @@ teardown() { arbiter_teardown; }
 
 @test "an interval that the line does not have hides no missed time, and is named" {
     has_crontab web1 "0 3 * * * root $line" '0 23 * * * root true # job: other'
-    api web2 expected/shop/prod/report -X PUT -d '{"class":"batch","every_ms":34560000000}'
+    api web2 expected/shop/prod/report -X PUT -d "{\"class\":\"$CLASS\",\"every_ms\":34560000000}"
     OPTIONS="$FLEET --expect-every=10m" fires web1 'true # job: other'
     it_is 1 03:10
     state_is report overdue
@@ -165,7 +178,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "a forged list ends no alarm, and cannot repeat a key" {
-    local job='{"key":"shop/prod/report","class":"batch","schedule":"0 3 * * *"}'
+    local job='{"key":"shop/prod/report","class":"'$CLASS'","schedule":"0 3 * * *"}'
     local list="\"user\":\"root\",\"parts\":1,\"zone\":\"0+600 $((monday / 60 + 185))+0\""
     has_crontab web1 "0 3 * * * root $line"
     it_is 1 03:10
@@ -255,7 +268,7 @@ teardown() { arbiter_teardown; }
 
 @test "a line that lockrun would refuse is a problem of its host, and nothing of it leaves the host" {
     fires web1 "$line"
-    for options in "$FLEET --max-runn=secret" --class=batch '--class=secret' "$FLEET --ttl=1d" ''; do
+    for options in "$FLEET --max-runn=secret" --class=$CLASS '--class=secret' "$FLEET --ttl=1d" ''; do
         OPTIONS=$options has_crontab web1 '0 3 * * * root dump -psecret # job: dump'
         exits 1 'cert:web1: /etc/cron.d/app:3: lockrun refuses this line' operator jobs --check
     done
@@ -263,7 +276,9 @@ teardown() { arbiter_teardown; }
     exits 1 'cert:web1: 2 problems, such as /etc/cron.d/app:3' operator jobs --check
     has_crontab web1 '0 3 * * * root dump secret # job: dump' '0 4 * * * root load # job: dump'
     exits 1 'app:4: its name is also that of another command' operator jobs --check
-    has_crontab web1 '0 3 * * * root A=secret dump secret' '0 4 * * * root load # job: dump%secret'
+    has_crontab web1 '0 3 * * * root A=secret dump secret'
+    exits 1 'app:3: lockrun refuses this line' operator jobs --check
+    OPTIONS=--class=default has_crontab web1 '0 3 * * * root A=secret dump secret' '0 4 * * * root load # job: dump%secret'
     operator jobs --check
     cat state/lock.db state/lock.db-wal | grep -a cron_jobs | grep -ao '{"identity":"cert:web1[[:print:]]*' >lists
     lacks lists secret
@@ -275,13 +290,14 @@ teardown() { arbiter_teardown; }
     exits 1 'the lines of app cannot run' operator jobs --check
     exits 1 'no job is known' operator jobs report
 
-    printf '%s\n' 'allow: [unix:0]' 'reserves: [shop/prod/*]' >classes/batch.yaml
+    team_class shop unix:0 unix:daemon
+    OPTIONS='--class=shop --namespace=shop/prod' write_crontab web1 "0 3 * * * app $line"
     operator policy apply
     at web1 lockctl cron sync --store="unix:$socket"
     exits 1 'the policy refuses a line of app' operator jobs --check
     OPTIONS=--key=shop/prod/report has_crontab web2 '0 3 * * * root true'
     OPTIONS=--key=local/cert:web1/report has_crontab web2 '0 3 * * * root true'
-    write_crontab web1 "0 3 * * * root $line"
+    OPTIONS='--class=shop --namespace=shop/prod' write_crontab web1 "0 3 * * * root $line"
     chown 4242 web1/etc/cron.d/app
     at web1 lockctl cron sync --store="unix:$socket"
     exits 1 'no job is known' operator jobs report
@@ -314,7 +330,7 @@ teardown() { arbiter_teardown; }
     it_is 1 02:51 --identity-records=2
     for name in a b c d; do has_crontab web1 "0 3 * * * root true # job: $name"; done
     exits 1 'it has too many jobs' operator jobs --check
-    for name in a b e; do at web1 lockrun --key=shop/prod/$name true; done
+    for name in a b e; do at web1 lockrun --class=$CLASS --once-per=off --key=shop/prod/$name true; done
     [ "$(operator jobs | grep -o '^shop/prod/.' | xargs)" = 'shop/prod/a shop/prod/b' ]
 }
 

@@ -5,7 +5,8 @@ EXTRA_DIST += tests/arbiter
 if BUILD_ARBITER
 SUITES += arbiter
 suite_arbiter = tests/arbiter $(patsubst %,tests/cli/through-arbiter:tests/cli/%.bats,\
-	lockrun_environment lockrun_exit lockctl_ls lockctl_queue)
+	lockrun_environment lockrun_exit lockctl_ls lockctl_queue) \
+	$(patsubst %,tests/arbiter/as-team:tests/arbiter/%.bats,job_names job_schedules outage)
 SLOW_SUITES += through
 THROUGH_FILES = cli/lockrun_* cli/lockctl_* cli/completion cli/examples \
 	cases/cgroups cases/crowd cases/late cases/screen

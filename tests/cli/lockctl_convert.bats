@@ -15,11 +15,10 @@ convert() {
 names_are() { [ "$(grep -oP '.*# job: \K[^%]*' new | xargs)" = "$*" ]; }
 
 @test "the guide's command gives the guide's crontab" {
-    recipe docs/cron.md '@reboot' | sed 's/job: invoices/job: send-invoices/' >expected
+    recipe docs/cron.md 'send-invoices' | sed 's/job: invoices/job: send-invoices/' >expected
     grep -v '^[A-Z]' expected | sed 's/ # job.*//' >old
-    program bin/crontab 'cat old'
-    recipe docs/cron.md 'cron convert' | in_cron
-    diff <(grep -v ^SHELL= expected) <(grep -v ^SHELL= crontab.new)
+    recipe docs/cron.md 'cron convert' | sed s,/etc/cron.d/shop,old, | in_cron
+    diff <(grep -v ^SHELL= expected) <(grep -v ^SHELL= shop.new)
 }
 
 @test "each line keeps its shell, its place, its comment and its name" {
@@ -90,7 +89,7 @@ END
     [ "$(grep -o '# job: .*' new | grep -vi hush | sort -u | wc -l)" = 18 ]
 }
 
-@test "M10: hidden exit statuses, guards and lines that cannot be named get a warning" {
+@test "M10: hidden exit statuses and lines that cannot be named get a warning" {
     convert <<END
 0 1 * * * job || echo failed
 0 1 * * * dump | gzip >db.gz
@@ -103,11 +102,11 @@ END
 0 1 * * * worker
 0 1 * * * worker
 END
-    [ "$(grep -oP ': line \K\d+' warnings | sort -n | xargs)" = '1 2 3 4 5 6 8 10' ]
+    [ "$(grep -oP ': line \K\d+' warnings | sort -n | xargs)" = '1 2 4 5 6 8 10' ]
     grep -- --max-run warnings
 }
 
-@test "a shared lock file and a local service get a warning, and a lock's wrapper names no job" {
+@test "a shared lock file gets a warning, and a lock's wrapper names no job" {
     run lockctl cron convert shop <<END
 0 1 * * * bin/run-with-lockfile.sh -n /srv/index.lock "/srv/script/update-index verbose=true"
 0 2 * * * bin/run-with-lockfile.sh -n /srv/index.lock /srv/script/compact
@@ -119,8 +118,15 @@ END
     echo "$output"
     [ "$(grep -oP '\d(?= has the lock file)|lock file of line \K\d' <<<"$output" | xargs)" = \
         '1 2 2 1 4 5 5 4' ]
-    [[ $output != *'line '[1245]': if its test or lock'* ]]
-    [[ $output == *'line 6 controls a service'* && $output == *'job: update-index'*'job: compact'* ]]
+    [[ $output != *'line '[36]* && $output == *'job: update-index'*'job: compact'* ]]
+}
+
+@test "N05: what holds for every crontab is always said, and so are a zone and a time that never comes" {
+    printf '%s\n' '0 0 30 2 * never' '0 0 29 2 * seldom' CRON_TZ=Asia/Tokyo '0 3 * * * zoned' | convert
+    for text in 'run on only one host' 'if a program writes this crontab' 'line 1: its schedule never comes' \
+        'line 3: the lines below CRON_TZ'; do grep -F "$text" warnings; done
+    [ "$(grep -c 'line 2' warnings)" = 0 ]
+    exits 64 'carriage returns' lockctl cron convert shop <<<$'0 3 * * * job\r'
 }
 
 @test "a wrong namespace or an empty input prints no crontab" {
@@ -130,10 +136,8 @@ END
 
 @test "the recipes for Ansible and whenever write lines that need no conversion" {
     [ "$(id -u)" = 0 ] && command -v ansible-playbook whenever | grep -c . | grep -qx 2 || skip 'needs root, Ansible and whenever'
-    program bin/crontab "if [ \$1 = -l ]; then cat $D/written; else cp \$1 $D/written; fi"
     { printf '%s\n' '- hosts: localhost' '  gather_facts: false' '  tasks:'
-        recipe holdfast-recipes.7 'ansible.builtin' | sed 's/^/  /'; } >play.yaml
-    touch written
+        recipe holdfast-recipes.7 'ansible.builtin' | sed "s/^/  /; s,/etc/cron.d/shop,$D/written,"; } >play.yaml
     HOME=$D PATH=$D/bin:$PATH LC_ALL=C.UTF-8 ansible-playbook play.yaml </dev/null 2>&1 | cat
     recipe holdfast-recipes.7 'job_template' >schedule.rb
     whenever --load-file schedule.rb >generated

@@ -39,8 +39,11 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
     begins --restart -- sh -c 'trap "touch reloaded" HUP; trap "exit 0" TERM
         echo $$ >>pids; while :; do sleep 0.05; done'
     within 20 says '"waiting":1,' lockctl show t/n/k --json
+    # N21: a reload that is sent to all hosts leaves a standby alone.
+    for signal in HUP USR1 USR2; do kill -$signal "$started"; done
     ends a "$holder"
     within 20 has_lines pids 1
+    [ ! -e reloaded ]
     kill -HUP "$started"
     appears reloaded
     kill -9 "$(cat pids)"

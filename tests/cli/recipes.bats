@@ -100,13 +100,19 @@ name_persons() {
 }
 
 @test "guide: the line of a fleet needs an arbiter, and has the key that the guide names" {
-    program start-cache
     program srv/shop/send-invoices 'echo "$LOCK_KEY"'
-    recipe docs/cron.md '@reboot' | mails 78 '*needs an arbiter*'
+    recipe docs/cron.md 'send-invoices' | mails 78 '*needs an arbiter*'
     through_arbiter
-    recipe docs/cron.md '@reboot' | is_silent
-    have_run start-cache start-cache send-invoices
+    recipe docs/cron.md 'send-invoices' | is_silent
+    have_run send-invoices
     [ "$(<srv/shop/invoices.log)" = shop/prod/invoices ]
+}
+
+@test "guide: the line for an outside monitor calls it" {
+    through_arbiter
+    program bin/curl
+    { recipe docs/cron.md 'send-invoices' | head -n 2; recipe docs/cron.md 'heartbeat'; } | is_silent
+    have_run curl
 }
 
 @test "L13: guide: the hourly line, the timer and the line for anacron run once" {

@@ -11,6 +11,6 @@ playbook() {
     ANSIBLE_SSH_EXECUTABLE=$D/ssh ANSIBLE_SSH_ARGS=-T ANSIBLE_PIPELINING=true \
         ansible-playbook -e ansible_become=false -e ansible_python_interpreter=/usr/bin/python3 \
         -i "${inventory:-$HF_SRC/examples/ansible/inventory.yaml}" \
-        "$HF_SRC/examples/ansible/site.yaml" "$@" </dev/null 2>&1 | tee "$D/played"
+        "${play:-$HF_SRC/examples/ansible/site.yaml}" "$@" </dev/null 2>&1 | tee "$D/played"
     return "${PIPESTATUS[0]}"
 }

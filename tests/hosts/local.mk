@@ -3,7 +3,7 @@
 SUITES += hosts
 suite_hosts = tests/hosts
 SLOW_SUITES += hosts_schedules
-suite_hosts_schedules = tests/hosts/slow/schedules.bats
+suite_hosts_schedules = tests/hosts/slow/schedules.bats tests/hosts/slow/outage.bats
 EXTRA_DIST += tests/hosts
 
 # The suite "chat" waits in real time for each kind of problem to reach a webhook.

@@ -23,14 +23,14 @@ recipe() {
     }
 }
 
-# script_of_crontab: copy standard input, without the five time fields of crontab lines.
+# script_of_crontab: copy standard input, without the time fields and the user of crontab lines.
 # Fails if the input is empty, or if such a line has an unescaped percent sign, at which
 # cron would cut it. Below SHELL=/usr/bin/lockrun, each line is passed to lockrun as cron does.
 script_of_crontab() {
     awk -v q="'" '/^SHELL=.*lockrun$/ { is_whole = 1; next }
         /^LOCKRUN_[A-Z]*=/ { sub(/=/, "=" q); print "export " $0 q; next }
         /^@/ { sub(/^[^ ]+/, "* * * * *") }
-        /^[*0-9]/ { if (/[^\\]%/) exit 1; for (i = 0; i < 5; i++) sub(/^[^ ]+ +/, "") }
+        /^[*0-9]/ { if (/[^\\]%/) exit 1; for (i = 0; i < 5; i++) sub(/^[^ ]+ +/, ""); sub(/^(root|shop) /, "") }
         is_whole && /^[^#]/ { gsub(q, q "\"" q "\"" q); $0 = "SHELL=lockrun lockrun -c " q $0 q }
         { print } END { if (!NR) exit 1 }'
 }

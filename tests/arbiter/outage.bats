@@ -1,0 +1,153 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests the runs that cron starts while no arbiter answers (N30). hosts/slow/outage.bats does so in
+# real time, and the simulator with many more faults.
+load arbiter
+load hosts
+load crontabs
+
+setup() {
+    crontabs_setup web1 web2
+    it_is 1 02:50
+    declare -gA pid_of=()
+    mkdir -p dev/shm all-devices
+    ln -s "$D"/all-devices/{null,urandom,fd,stdin} dev/
+    python3 -uc 'import socket
+log = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+log.bind("dev/log")
+while True: print(log.recv(9000).decode())' >syslog 3>&- &
+    pids+=($!)
+    within 20 test -e dev/log
+}
+
+teardown() {
+    [ -n "${BATS_TEST_COMPLETED-}" ] || signal_delayed KILL '' 2>/dev/null || :
+    arbiter_teardown
+}
+
+# Both hosts get these lines of /etc/cron.d/app, and the arbiter stops just after 03:00.
+outage_with() {
+    for host in web1 web2; do has_crontab $host "$@"; done
+    it_is 1 03:00
+    arbiter_stop
+}
+
+# starts NAME COMMAND...: run COMMAND in the background, with its output in the file NAME.mail.
+starts() {
+    "${@:2}" >"$1.mail" 2>&1 3>&- &
+    pid_of[$1]=$!
+}
+
+# are_delayed COUNT: wait until that many runs have said so in the system log.
+are_delayed() { within 60 eval "[ \$(grep -c 'is delayed' syslog) = $1 ]"; }
+
+# signal_delayed SIGNAL PREFIX: signal the delayed runs whose keys begin with PREFIX.
+signal_delayed() { kill -"$1" $(grep -oP "lockrun\[\K[0-9]+(?=\]: $2)" syslog); }
+
+# ends NAME...: wait for these runs, and put their sorted exit statuses into $statuses.
+ends() {
+    local name
+    : >statuses
+    for name; do wait "${pid_of[$name]}" && echo 0 >>statuses || echo $? >>statuses; done
+    statuses=$(sort -n statuses | xargs)
+    tail -n +1 ./*.mail
+}
+
+@test "a line of the fleet runs once afterwards, a line for each host on each, and nobody gets mail" {
+    local line='echo fleet >>ran # job: report' own='echo own >>ran # job: clean'
+    local plain="lockrun --class=$CLASS -- sh -c 'echo plain >>ran'"
+    for host in web1 web2; do echo "0 3 * * * root $plain" >$host/etc/cron.d/plain; done
+    outage_with "0 3 * * * root $line" LOCKRUN_OPTIONS=--class=default "0 * * * * root $own"
+    for host in web1 web2; do
+        starts fleet-$host fires $host "$line"
+        starts plain-$host at $host ./cron -c 'sh -c "$0"; exit' "$plain"
+        OPTIONS=--class=default starts own-$host fires $host "$own"
+    done
+    are_delayed 6
+    SERVED=0 it_is 1 03:20
+    operator jobs --check
+    ends "${!pid_of[@]}"
+    [ "$statuses" = '0 0 0 0 75 75' ]
+    [ "$(sort ran | xargs)" = 'fleet own own plain' ]
+    [ -z "$(cat ./*.mail)" ]
+    are_delayed 6
+    it_is 1 03:30
+    operator jobs --check
+}
+
+@test "a run by hand replaces the delayed run, and a pause ends it" {
+    local line='echo ran >>ran # job: report' other='echo paused >>ran # job: other'
+    outage_with "0 3 * * * root $line" "0 3 * * * root $other"
+    starts report fires web1 "$line"
+    starts other fires web1 "$other"
+    are_delayed 2
+    signal_delayed STOP shop/
+    SERVED=0 it_is 1 03:05
+    at web2 lockctl run report
+    operator freeze other --until=1h --reason=test
+    signal_delayed CONT shop/
+    ends report other
+    [ "$statuses" = '75 87' ]
+    [ -z "$(cat ./*.mail)" ]
+    runs_are ran
+}
+
+@test "a delayed run waits for the lease of the run that the outage has stopped" {
+    local line='echo ran >>ran # job: report'
+    has_crontab web1 "0 3 * * * root $line"
+    it_is 1 02:59
+    api web2 locks/shop/prod/report -f -d "{\"class\":\"$CLASS\",\"ttl_ms\":10000}"
+    arbiter_stop
+    set_offset $(($(<offset) + 60))
+    starts report fires web1 "$line"
+    are_delayed 1
+    SERVED=0 it_is 1 03:01
+    ends report
+    [ "$statuses" = 0 ]
+    runs_are ran
+}
+
+@test "-n, -w, a person and an unlisted line do not wait, and the others give up halfway, with their key" {
+    local line='touch ran # job: report' hook="--on-failure='echo \$LOCK_KEY >>hooked'"
+    outage_with "0 3 * * * root $line" '* * * * * root touch ran # job: often'
+    OPTIONS="$FLEET -n" starts try fires web1 "$line"
+    OPTIONS="$FLEET -w 1s" starts wait fires web1 "$line"
+    starts person at web1 env SHELL=lockrun LOCKRUN_OPTIONS="$FLEET" timeout 100 lockrun -c "$line"
+    starts unlisted fires web1 'touch ran # job: new'
+    OPTIONS="$FLEET $hook" starts often fires web1 'touch ran # job: often'
+    ends "${!pid_of[@]}"
+    [ "$statuses" = '69 69 69 69 69' ]
+    are_delayed 1
+    [ "$(wc -l <often.mail) $(<hooked)" = '1 shop/prod/often' ]
+    [ ! -e ran ]
+}
+
+@test "a line that hosts run in turn is not started later, and nor is any after the epoch has changed" {
+    local turn="lockrun --key=ops/restart -- touch ran" line='touch ran # job: report'
+    echo "0 3 * * * root $turn" >web1/etc/cron.d/plain
+    outage_with "0 3 * * * root $line"
+    starts turn at web1 ./cron -c 'sh -c "$0"; exit' "$turn"
+    starts report fires web1 "$line"
+    are_delayed 2
+    signal_delayed STOP shop/
+    SERVED=0 it_is 1 03:05
+    ends turn
+    operator epoch advance --now --yes --reason=test
+    signal_delayed CONT shop/
+    ends report
+    grep 'share the key but no period' turn.mail
+    grep 'it may have run; if it has not, use lockctl run' report.mail
+    [ ! -e ran ]
+}
+
+@test "no job becomes overdue in the two minutes after an outage, and an open alarm stays" {
+    has_crontab web1 '0 3 * * * root true # job: early' '0 4 * * * root true # job: late'
+    it_is 1 03:10
+    state_is early overdue
+    within 20 grep -qa '"overdue":true' state/lock.db-wal
+    SERVED=0 it_is 1 04:30
+    state_is early overdue
+    state_is late new
+    set_offset $(($(<offset) + 121))
+    state_is late overdue
+}
