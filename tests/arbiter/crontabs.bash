@@ -26,6 +26,8 @@ crontabs_setup() {
     for host; do
         mkdir -p "$host"/{etc/cron.d,var/lib,var/spool/cron/crontabs}
         mkdir -m 1777 "$host/var/tmp" "$host/shm"
+        # libfaketime reads this in a process that has cleared its environment.
+        ln -s "$D/offset" "$host/etc/faketimerc"
         cp /etc/{hosts,debian_version,ld.so.cache} "$host/etc/"
         printf '%s\n' "root:x:0:0::$D:/bin/sh" "app:x:4242:4242::$D:/bin/sh" >"$host/etc/passwd"
         printf '%s\n' root:x:0: app:x:4242: >"$host/etc/group"

@@ -291,6 +291,7 @@ teardown() { arbiter_teardown; }
     exits 1 'no job is known' operator jobs report
 
     team_class shop unix:0 unix:daemon
+    echo 'allow: [unix:4242, cert:web2]' >classes/default.yaml
     OPTIONS='--class=shop --namespace=shop/prod' write_crontab web1 "0 3 * * * app $line"
     operator policy apply
     at web1 lockctl cron sync --store="unix:$socket"

@@ -50,7 +50,7 @@ ends() {
     : >statuses
     for name; do wait "${pid_of[$name]}" && echo 0 >>statuses || echo $? >>statuses; done
     statuses=$(sort -n statuses | xargs)
-    tail -n +1 ./*.mail
+    tail -n +1 statuses ./*.mail
 }
 
 @test "a line of the fleet runs once afterwards, a line for each host on each, and nobody gets mail" {
@@ -77,7 +77,7 @@ ends() {
 
 @test "a run by hand replaces the delayed run, and a pause ends it" {
     local line='echo ran >>ran # job: report' other='echo paused >>ran # job: other'
-    outage_with "0 3 * * * root $line" "0 3 * * * root $other"
+    outage_with "${clock[@]:1}" "0 3 * * * root $line" "0 3 * * * root $other"
     starts report fires web1 "$line"
     starts other fires web1 "$other"
     are_delayed 2

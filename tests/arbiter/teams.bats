@@ -24,7 +24,7 @@ pauses() { as "$1" "${clock[@]}" lockctl freeze "$2" --until=1h --reason=test; }
     OPTIONS=$PAY
     fires pay1 'hostname >>ran # job: settle'
     exits 75 '' fires pay2 'hostname >>ran # job: settle'
-    exits 0 'once per minute' at pay1 lockctl class show pay
+    exits 0 'with scope fleet: each time of cron' at pay1 lockctl class show pay
 
     sed -i /^scope/d classes/pay.yaml
     operator policy apply
@@ -96,7 +96,7 @@ pauses() { as "$1" "${clock[@]}" lockctl freeze "$2" --until=1h --reason=test; }
     OPTIONS=--class=default exits 1 '' fires web1 'false # job: clean'
     api web2 not-started/ops/dump -f -d '{"class":"batch"}'
     for host in web1 web2; do exits 77 'is no operator of this job' at $host lockctl forget ops/dump; done
-    exits 77 '' at web2 lockctl forget "$(operator jobs | grep -o '^local/\S*/clean')"
+    exits 77 '' at web2 lockctl forget "$(operator jobs | grep -m1 -o '^local/\S*/clean')"
     exits 0 forgot at web1 lockctl forget clean
     exits 1 'ops/dump' operator jobs --check
 }

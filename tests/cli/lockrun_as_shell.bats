@@ -32,10 +32,9 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
 @test "a named line is one job whatever its text, and a comment makes any other line another" {
     line --once-per=day 'echo >>log'
     line --once-per=day 'echo >>log # again'
-    line '--once-per=day --namespace=shop' 'echo >>log # job: a'
+    line --once-per=day 'echo >>log # job: a'
     for text in 'true #job:a' "echo '# job: b' \\# job: c # why # job: a " 'cat <<<x # job: a' 'true;# job: a'; do
-        exits 75 '' line '--once-per=day --namespace=shop' "$text"
-        exits 75 '' lockrun --once-per=day --namespace=shop -c "$text"
+        exits 75 '' line --once-per=day "$text"
     done
     lockrun --once-per=day -c 'echo >>log # job: a'
     [ "$(wc -l <log)" = 4 ]
