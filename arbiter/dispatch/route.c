@@ -211,7 +211,8 @@ static enum hf_err leave_out_missing(struct shard_list *shards,
         return HF_ERR_OK;
     if (!request->is_partial)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                            HF_LIST_WOULD_LACK " %s: %s", missing, why.text);
+                            "the list would lack cluster %s: %s", missing,
+                            why.text);
     memcpy(request->missing, missing, sizeof(missing));
     return HF_ERR_OK;
 }

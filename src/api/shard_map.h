@@ -22,9 +22,6 @@ enum {
     HF_MAP_LIST_SIZE = HF_CLUSTERS_MAX * HF_CLUSTER_NAME_SIZE
 };
 
-/* The error of a list contains this text if a partial list would succeed. */
-#define HF_LIST_WOULD_LACK "the list would lack cluster"
-
 /*
  * A shard map. Each member is a sorted list, separated by commas. If all are
  * empty there is no map, and a single cluster has all keys.

@@ -144,6 +144,32 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     token t/n/free
 }
 
+@test "N37: while a cluster is down, two people can force a lock of another" {
+    local token id
+    [ "$UID" = 0 ] || skip 'needs other users'
+    chmod 755 "$D"
+    mkdir "$D/one.classes"
+    echo '{enforcement: fenced, operators: [unix:daemon, unix:games]}' >"$D/one.classes/default.yaml"
+    serve one 'a b' 'coord: [b], entity: [a], entity_keys: [e/]'
+    echo 'persons: {alice: [unix:daemon], bob: [unix:games]}' >>"$D/one.yaml"
+    move a b
+    lockctl policy apply
+    answers 201 POST /v1/locks/t/n/backup "{\"ttl_ms\":600000,\"started_ms\":${EPOCHSECONDS}000}"
+    token=$(member token)
+    pause_a
+
+    fails 0 "$token" lockctl show backup
+    fails 69 'lacks cluster a' lockctl show other
+    fails 69 'lacks cluster a' as daemon lockctl force-release other --token="$token" --reason=x
+    fails 0 'lockctl approve' as daemon lockctl force-release backup --token="$token" --reason=x
+    id=${output##* }
+    fails 69 'lacks cluster a' as games lockctl requests
+    [[ $output == *"$id"* ]]
+    fails 69 'lacks cluster a' as games lockctl approve 0123 --dry-run
+    fails 0 'forced by alice and bob' as games lockctl approve "$id" --key=backup --digits="${token: -6}"
+    token t/n/backup
+}
+
 @test "with several clusters, an advance needs --cluster, and init keeps the name in the map" {
     serve one 'a b' 'coord: [a]'
     fails 64 'cannot get the name a' lockctl cluster init a --cluster=b --yes

@@ -99,42 +99,25 @@ void lockctl_address(const struct lockctl *ctl, struct hf_request *request)
                        ctl->options.cluster);
 }
 
-/* Whether the command only shows lists, so that a part of them is useful. */
-static bool is_view(const struct lockctl *ctl)
+static enum hf_err ask_for_list(struct lockctl *ctl, struct hf_request *request,
+                                bool is_partial, struct hf_error *error)
 {
-    const struct hf_command *command = ctl->opts.command;
-
-    if (!command)
-        return false;
-    switch (command->id) {
-    case LOCKCTL_LS:
-    case LOCKCTL_JOBS:
-    case LOCKCTL_HISTORY:
-    case LOCKCTL_QUOTA:
-    case LOCKCTL_REPORT_CONTENTION:
-    case LOCKCTL_REPORT_PER_RECORD:
-    case LOCKCTL_REPORT_ALL:
-        return true;
-    default:
-        return false;
-    }
+    hf_request_clear(request);
+    request->is_partial = is_partial;
+    request->missing[0] = '\0';
+    return hf_call(&ctl->sys, ctl->transport, request, error);
 }
 
-/* Asks for a whole list first, because another arbiter may reach all clusters.
- */
-static enum hf_err call_for_view(struct lockctl *ctl,
-                                 struct hf_request *request,
-                                 struct hf_error *error)
+/* The first time that a cluster is left out, asks for the whole list, because
+ * another arbiter may reach all clusters. */
+static enum hf_err call_partial(struct lockctl *ctl, struct hf_request *request,
+                                struct hf_error *error)
 {
-    enum hf_err err;
+    enum hf_err err = ask_for_list(ctl, request, true, error);
 
-    request->is_partial = ctl->missing[0] != '\0';
-    err = hf_call(&ctl->sys, ctl->transport, request, error);
-    if (err && strstr(error->text, HF_LIST_WOULD_LACK)) {
-        hf_request_clear(request);
-        request->is_partial = true;
-        err = hf_call(&ctl->sys, ctl->transport, request, error);
-    }
+    if (!err && request->missing[0] && !ctl->missing[0] &&
+        ask_for_list(ctl, request, false, error))
+        return ask_for_list(ctl, request, true, error);
     return err;
 }
 
@@ -144,8 +127,9 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
     enum hf_err err;
 
     lockctl_address(ctl, request);
-    err = is_view(ctl) ? call_for_view(ctl, request, error)
-                       : hf_call(&ctl->sys, ctl->transport, request, error);
+    err = ctl->accepts_partial
+              ? call_partial(ctl, request, error)
+              : hf_call(&ctl->sys, ctl->transport, request, error);
     if (!err && request->missing[0])
         memcpy(ctl->missing, request->missing, sizeof(ctl->missing));
     if (!err && hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS) &&

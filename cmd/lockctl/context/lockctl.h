@@ -33,7 +33,12 @@ struct lockctl {
     /* The value of --since, in milliseconds before the start of the command;
      * one day by default. */
     int64_t since_ms;
-    /* The clusters that are down, and that the output therefore lacks. */
+    /* A command sets this if its lists are useful without the clusters that are
+     * down. Otherwise such a list fails. */
+    bool accepts_partial;
+    /* The clusters that are down, and that the output therefore lacks. They
+     * make the command fail at its end, unless it clears this because it has
+     * found what it was looking for. */
     char missing[HF_MAP_LIST_SIZE];
     /* Runs one command line and returns its exit status. argv[0] is skipped.
      * `preset` has default options that the command line may override, or is

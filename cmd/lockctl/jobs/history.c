@@ -157,6 +157,7 @@ int lockctl_history(struct lockctl *ctl)
     struct history refused = {.key = key};
     struct hf_error error;
 
+    ctl->accepts_partial = true;
     if (ctl->options.since)
         history.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 - ctl->since_ms;
     if (job_operand(ctl, what, key, &history.is_exact_key, &error) ||

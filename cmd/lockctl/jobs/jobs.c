@@ -582,8 +582,10 @@ int lockctl_jobs(struct lockctl *ctl)
                     .wants_sums = true,
                     .skip_runs = true,
                     .from_ms = now_ms(ctl) - ctl->since_ms}};
-    int status = list_jobs(ctl, &listing);
+    int status;
 
+    ctl->accepts_partial = true;
+    status = list_jobs(ctl, &listing);
     history_clear(&listing.history);
     history_clear(&listing.refused);
     host_jobs_clear(&listing.crontabs);

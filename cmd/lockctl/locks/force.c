@@ -92,8 +92,14 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
 static enum hf_err send_request(struct lockctl *ctl, struct hf_request *request,
                                 struct hf_error *error)
 {
+    enum hf_err err;
+
     hf_request_clear(request);
-    if (lockctl_call(ctl, request, error))
+    err = lockctl_call(ctl, request, error);
+    /* Once the hold is found, the clusters that are down do not matter. */
+    if (err != HF_ERR_NOT_HELD)
+        ctl->missing[0] = '\0';
+    if (err)
         return hf_error_wrap(error, "%s", request->key);
     if (request->out.forces.count != 1)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
@@ -111,6 +117,7 @@ int lockctl_force_release(struct lockctl *ctl)
     struct hf_force_in *input = &request->in.force;
     struct hf_error error;
 
+    ctl->accepts_partial = true;
     if (job_operand_key(ctl, ctl->opts.operands[0], request->key, &error))
         return lockctl_fail(&error);
     if (!options->token || !options->why ||
@@ -287,6 +294,7 @@ int lockctl_approve(struct lockctl *ctl)
     const struct lockctl_options *options = &ctl->options;
     struct hf_error error;
 
+    ctl->accepts_partial = true;
     /* Send a dry run first, so that the user is not asked to confirm a request
      * that the arbiter would refuse anyway. */
     request->in.force.dry_run = true;
@@ -354,6 +362,7 @@ int lockctl_requests(struct lockctl *ctl)
     struct hf_error error;
     int status = 0;
 
+    ctl->accepts_partial = true;
     list->in.force.all = ctl->options.lists_approved;
     if (operand_prefix(ctl, prefix, list->key, &error) ||
         lockctl_open(ctl, true, &error) || lockctl_call(ctl, list, &error))

@@ -123,6 +123,7 @@ int lockctl_ls(struct lockctl *ctl)
     char prefix[HF_KEY_SIZE];
     struct hf_error error;
 
+    ctl->accepts_partial = true;
     if (ctl->options.lists_waiters && ctl->options.sort.is_given)
         return lockctl_failf(
             HF_ERR_USAGE,

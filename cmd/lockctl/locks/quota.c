@@ -81,6 +81,7 @@ int lockctl_quota(struct lockctl *ctl)
     const char *prefix = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     struct hf_error error;
 
+    ctl->accepts_partial = true;
     if (operand_prefix(ctl, prefix, list->key, &error) ||
         lockctl_open(ctl, true, &error) || lockctl_call(ctl, list, &error))
         return lockctl_fail(&error);

@@ -602,6 +602,7 @@ int lockctl_show(struct lockctl *ctl)
     const char *what = ctl->opts.operands[0];
     struct hf_error error;
 
+    ctl->accepts_partial = true;
     if (job_operand_key(ctl, what, shown.show.key, &error) ||
         lockctl_open(ctl, true, &error) ||
         list_find_command_line(ctl, what, shown.show.key, &error) ||
@@ -615,6 +616,8 @@ int lockctl_show(struct lockctl *ctl)
     refused_read(ctl, &shown.refused);
     shown.wall = ctl->sys.wall(&ctl->sys);
     explain_key(&shown);
+    if (shown.show.out.records.info_count)
+        ctl->missing[0] = '\0';
     if (!ctl->out.failed) {
         if (ctl->options.is_json)
             print_json(&shown);

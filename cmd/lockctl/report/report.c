@@ -65,6 +65,7 @@ static int run(struct lockctl *ctl, struct report *report)
     struct hf_error error;
     int status = 0;
 
+    ctl->accepts_partial = true;
     if (read_parts(ctl, report, &error))
         status = lockctl_fail(&error);
     else if (ctl->options.is_json)
