@@ -22,6 +22,7 @@ struct hf_pg {
      * synchronous standby, or "" if there was no such warning.
      */
     char standby_warning[256];
+    char state[STATE_SIZE + 1]; /* see hf_pg_failed_with */
 };
 
 /* ---- errors ------------------------------------------------------------- */
@@ -119,6 +120,7 @@ static enum hf_err report_failure(struct hf_pg *pg, const PGresult *result,
     const char *hint = field(result, PG_DIAG_MESSAGE_HINT);
     const char *ours = "holdfast: ";
 
+    snprintf(pg->state, sizeof(pg->state), "%s", state);
     if (pg->standby_warning[0])
         return report_unreplicated(pg, error);
     if (!state[0])
@@ -298,6 +300,11 @@ bool hf_pg_lost_options(const struct hf_pg *pg)
 bool hf_pg_is_broken(const struct hf_pg *pg)
 {
     return PQstatus(pg->conn) != CONNECTION_OK;
+}
+
+bool hf_pg_failed_with(const struct hf_pg *pg, const char *state)
+{
+    return pg && strcmp(pg->state, state) == 0;
 }
 
 /* ---- queries ------------------------------------------------------------ */

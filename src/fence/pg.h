@@ -50,6 +50,10 @@ bool hf_pg_lost_options(const struct hf_pg *pg);
  * run. */
 bool hf_pg_is_broken(const struct hf_pg *pg);
 
+/* Return whether the last failed statement had this SQLSTATE. `pg` may be NULL.
+ */
+bool hf_pg_failed_with(const struct hf_pg *pg, const char *state);
+
 /*
  * Run statements and ignore their results. This function, hf_pg_query and
  * hf_pg_copy return these errors:

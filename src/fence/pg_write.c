@@ -173,7 +173,7 @@ static enum outcome query_outcome(const char *dsn,
             outcome = ROLLED_BACK;
         else if (!has_not_crashed)
             outcome = UNKNOWN;
-    } else if (strstr(error.text, "22023")) {
+    } else if (hf_pg_failed_with(pg, "22023")) {
         /*
          * SQLSTATE 22023 says that the server has not issued this id yet, so
          * the transaction was lost in a crash.

@@ -30,6 +30,7 @@
 #include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/read/map.h"
 
+/* This code in the epoch record marks the seal of a move. Never change it. */
 #define WHY "cluster move"
 #define KEY_BYTES                                                              \
     "%+-./0123456789:=@ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz"

@@ -124,7 +124,7 @@ enum hf_err command_pg_init(const struct lockfence_run *run)
         err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
     if (!err)
         err = hf_pg_run(pg, run->out->data, run->error);
-    if (err && strstr(run->error->text, "SQLSTATE 55P03"))
+    if (err && hf_pg_failed_with(pg, "55P03"))
         err = hf_error_set(run->error, HF_ERR_UNAVAILABLE,
                            "another transaction has kept a table locked for "
                            "two seconds, and nothing was changed: run pg init "
