@@ -141,29 +141,30 @@ struct hf_time peers_tick(struct peers *peers, struct hf_time now)
 void peers_check(const struct peers *peers, const char *proxies,
                  struct hf_health *health)
 {
+    hf_health_add_off(health, HF_CHECK_ARBITERS, "");
     if (!peers)
         return;
-    hf_health_add(health, "arbiters", "", HF_CHECK_OK, "",
+    hf_health_add(health, HF_CHECK_ARBITERS, "", HF_CHECK_OK, "",
                   "none of %zu is down", peers->named.count);
     for (size_t i = 0; i < peers->named.count; i++) {
         const char *address = peers->named.at[i].authority;
         bool is_down = peers->missed[i] == MISSED_MAX;
+        const char *trouble = NULL;
 
         if (is_down && hf_word_index(proxies, ",", address) >= 0) {
-            hf_health_add_server(health, address, "",
-                                 "the proxy does not answer");
-            hf_health_add(health, "arbiters", "", HF_CHECK_WARNING,
+            trouble = "the proxy does not answer";
+            hf_health_add(health, HF_CHECK_ARBITERS, "", HF_CHECK_WARNING,
                           "start the proxy there, and check that its port is "
                           "open to the servers",
                           "the proxy at %s does not answer", address);
-            continue;
-        }
-        hf_health_add_server(health, address, "",
-                             is_down ? "the arbiter does not answer" : NULL);
-        if (is_down)
-            hf_health_add(health, "arbiters", "", HF_CHECK_WARNING,
+        } else if (is_down) {
+            trouble = "the arbiter does not answer";
+            hf_health_add(health, HF_CHECK_ARBITERS, "", HF_CHECK_WARNING,
                           "see systemctl status holdfast-arbiter there, and "
                           "check that the port is open between the servers",
                           "the arbiter at %s does not answer", address);
+        }
+        hf_health_add_server(health, address, "", trouble,
+                             hf_health_find(health, HF_CHECK_ARBITERS, ""));
     }
 }

@@ -43,11 +43,11 @@ static void report_seal(const struct shard *shard, struct hf_time now,
     const char *cluster = shard->config.name;
 
     if (hf_begins_with(report->checks.failed, HF_CHECK_TWO_CLUSTERS))
-        hf_health_add(health, "seal", cluster, HF_CHECK_CRITICAL,
+        hf_health_add(health, HF_CHECK_SEAL, cluster, HF_CHECK_CRITICAL,
                       SEE_LOST_SERVERS, "%s", why);
     else if (report->checks.failed[0])
         hf_health_add(
-            health, "seal", cluster, HF_CHECK_CRITICAL,
+            health, HF_CHECK_SEAL, cluster, HF_CHECK_CRITICAL,
             "if lockctl cluster restore is running, wait: it opens the store "
             "when those leases and longest_ttl of clusters.yaml (10m after "
             "arbiter join) are over, and prints the time left. Otherwise etcd "
@@ -56,11 +56,11 @@ static void report_seal(const struct shard *shard, struct hf_time now,
             print_duration(report->checks.sealed_at, now).text,
             print_duration(now, *shard_traits(shard)->lost_leases_end).text);
     else if (!report->epoch)
-        hf_health_add(health, "seal", cluster, HF_CHECK_CRITICAL,
+        hf_health_add(health, HF_CHECK_SEAL, cluster, HF_CHECK_CRITICAL,
                       "see \"Restore\" or \"Set up\" in operations.md", "%s",
                       why);
     else
-        hf_health_add(health, "seal", cluster, HF_CHECK_CRITICAL,
+        hf_health_add(health, HF_CHECK_SEAL, cluster, HF_CHECK_CRITICAL,
                       "if lockctl epoch advance is running, wait until the "
                       "leases have ended; with --dry-run it says how long that "
                       "takes. If it was interrupted, run it again",
@@ -78,7 +78,7 @@ static void check_store(const struct arbiter_node *node,
 
     if (probe_lacks_majority(shard->probe)) {
         hf_health_add(
-            health, "majority", cluster, HF_CHECK_CRITICAL,
+            health, HF_CHECK_MAJORITY, cluster, HF_CHECK_CRITICAL,
             "start holdfast-etcd on the servers, and check the network between "
             "them. If half or more have lost their data, you need lockctl "
             "cluster restore: see \"Restore\" in operations.md",
@@ -86,17 +86,18 @@ static void check_store(const struct arbiter_node *node,
         return;
     }
     if (node->context.is_on_etcd && probe_report(shard->probe)->has_answer)
-        hf_health_add(health, "majority", cluster, HF_CHECK_OK, "",
+        hf_health_add(health, HF_CHECK_MAJORITY, cluster, HF_CHECK_OK, "",
                       "etcd answers");
     if (err == HF_ERR_SEALED) {
         report_seal(shard, node->context.now, why.text, health);
         return;
     }
     if (!err) {
-        hf_health_add(health, "seal", cluster, HF_CHECK_OK, "", "not sealed");
+        hf_health_add(health, HF_CHECK_SEAL, cluster, HF_CHECK_OK, "",
+                      "not sealed");
         err = policy_require(node->policy, &why);
     }
-    hf_health_add(health, "grants", cluster,
+    hf_health_add(health, HF_CHECK_GRANTS, cluster,
                   err ? HF_CHECK_CRITICAL : HF_CHECK_OK,
                   "see journalctl -u holdfast-arbiter on that server", "%s",
                   err ? why.text : "ready");
@@ -115,7 +116,7 @@ static void check_move(const struct shard *shard, struct hf_time now,
 
     if (report->is_moving)
         hf_health_add(
-            health, "move", shard->config.name,
+            health, HF_CHECK_MOVE, shard->config.name,
             is_older(report->moving_since, MOVE_STALLED_S, now)
                 ? HF_CHECK_CRITICAL
                 : HF_CHECK_WARNING,
@@ -124,8 +125,10 @@ static void check_move(const struct shard *shard, struct hf_time now,
             "a move has been unfinished for %s, and its keys are not granted",
             print_duration(report->moving_since, now).text);
     else if (report->has_map)
-        hf_health_add(health, "move", shard->config.name, HF_CHECK_OK, "",
-                      "no keys are moving");
+        hf_health_add(health, HF_CHECK_MOVE, shard->config.name, HF_CHECK_OK,
+                      "", "no keys are moving");
+    else
+        hf_health_add_off(health, HF_CHECK_MOVE, shard->config.name);
 }
 
 static void check_load(const struct arbiter_node *node,
@@ -134,7 +137,8 @@ static void check_load(const struct arbiter_node *node,
     struct hf_error why;
     enum hf_err err = health_check_load(node, &why);
 
-    hf_health_add(health, "load", "", err ? HF_CHECK_CRITICAL : HF_CHECK_OK,
+    hf_health_add(health, HF_CHECK_LOAD, "",
+                  err ? HF_CHECK_CRITICAL : HF_CHECK_OK,
                   "lockctl ls shows which jobs take the most locks", "%s",
                   err ? why.text : "normal");
 }
@@ -156,7 +160,7 @@ static void check_members(const struct shard *shard, struct hf_health *health)
                                     ? HF_CHECK_CRITICAL
                                     : HF_CHECK_OK;
 
-    hf_health_add(health, "members", cluster, level, remedy,
+    hf_health_add(health, HF_CHECK_MEMBERS, cluster, level, remedy,
                   "%u of %u members of etcd answered with the same data",
                   checks->members_agree, checks->members);
     for (size_t i = 0; i < status->member_count; i++) {
@@ -165,10 +169,10 @@ static void check_members(const struct shard *shard, struct hf_health *health)
         if (member->has_answered)
             continue;
         if (member->why[0])
-            hf_health_add(health, "members", cluster, level, remedy, "%s",
-                          member->why);
+            hf_health_add(health, HF_CHECK_MEMBERS, cluster, level, remedy,
+                          "%s", member->why);
         else
-            hf_health_add(health, "members", cluster, level, remedy,
+            hf_health_add(health, HF_CHECK_MEMBERS, cluster, level, remedy,
                           "etcd at %s did not", member->address);
     }
 }
@@ -179,8 +183,8 @@ static void check_split_brain(const struct shard *shard,
     int64_t met_at_ms = shard_traits(shard)->status->met_at_ms;
 
     if (met_at_ms && health->now_ms - met_at_ms < SPLIT_BRAIN_SHOWN_MS)
-        hf_health_add(health, "members", shard->config.name, HF_CHECK_WARNING,
-                      SEE_LOST_SERVERS,
+        hf_health_add(health, HF_CHECK_MEMBERS, shard->config.name,
+                      HF_CHECK_WARNING, SEE_LOST_SERVERS,
                       "within the last day, servers that a restore had left "
                       "out ran as a second cluster");
 }
@@ -192,9 +196,11 @@ static void check_redundancy(const struct shard *shard,
     if (shard_traits(shard)->status->has_left_out &&
         shard_traits(shard)->checks->members < 3)
         hf_health_add(
-            health, "redundancy", shard->config.name, HF_CHECK_WARNING,
+            health, HF_CHECK_REDUNDANCY, shard->config.name, HF_CHECK_WARNING,
             "add servers; see \"Serve from the survivor\" in operations.md",
             "since a restore, one more failure stops all jobs");
+    else
+        hf_health_add_off(health, HF_CHECK_REDUNDANCY, shard->config.name);
 }
 
 static void check_etcd_certificates(const struct shard *shard,
@@ -205,18 +211,19 @@ static void check_etcd_certificates(const struct shard *shard,
     const struct hf_store_status *status = shard_traits(shard)->status;
     int64_t ca_expires = 0;
 
+    hf_health_add_off(health, HF_CHECK_ETCD_SERVER, shard->config.name);
     for (size_t i = 0; i < status->member_count; i++) {
         const struct hf_store_member *member = &status->members[i];
         char what[sizeof(member->address) + 32];
 
         snprintf(what, sizeof(what), "the certificate of %s", member->address);
-        hf_health_add_expiry(health, "etcd-server", shard->config.name, what,
-                             member->certificate_expires, remedy);
+        hf_health_add_expiry(health, HF_CHECK_ETCD_SERVER, shard->config.name,
+                             what, member->certificate_expires, remedy);
         if (member->ca_expires &&
             (!ca_expires || member->ca_expires < ca_expires))
             ca_expires = member->ca_expires;
     }
-    hf_health_add_expiry(health, "etcd-ca", shard->config.name,
+    hf_health_add_expiry(health, HF_CHECK_ETCD_CA, shard->config.name,
                          "the CA of etcd", ca_expires, remedy);
 }
 
@@ -232,7 +239,7 @@ static void check_space(const struct shard *shard, struct hf_health *health)
     else if (status->bytes_used >= status->bytes_quota / 100 * SPACE_PERCENT)
         level = HF_CHECK_WARNING;
     hf_health_add(
-        health, "space", shard->config.name, level,
+        health, HF_CHECK_SPACE, shard->config.name, level,
         "no job starts above 80 %: see \"etcd is full\" in operations.md",
         "etcd %s uses %" PRIu64 " of %" PRIu64 " MiB", status->version,
         status->bytes_used >> 20, status->bytes_quota >> 20);
@@ -247,7 +254,7 @@ static void check_trail(const struct shard *shard, struct hf_time now,
         now);
 
     hf_health_add(
-        health, "trail", shard->config.name,
+        health, HF_CHECK_TRAIL, shard->config.name,
         trail->trouble.code || is_late ? HF_CHECK_WARNING : HF_CHECK_OK,
         "locks are safe; see the log and the disk of that arbiter",
         "the history %shas %" PRIu64 " MiB, and is %s behind",
@@ -261,17 +268,17 @@ static void check_jobs(const struct shard *shard, struct hf_health *health)
     const char *cluster = shard->config.name;
 
     if (shard->jobs.failures > JOB_POLL_FAILURES_MAX)
-        hf_health_add(health, "records", cluster, HF_CHECK_WARNING,
+        hf_health_add(health, HF_CHECK_RECORDS, cluster, HF_CHECK_WARNING,
                       "lockctl jobs says why",
                       "the jobs cannot be read, so their alerts are outdated");
     else if (shard->jobs.problems.has_unrecorded)
         hf_health_add(
-            health, "records", cluster, HF_CHECK_WARNING,
+            health, HF_CHECK_RECORDS, cluster, HF_CHECK_WARNING,
             "see the arbiter's log, and its option --identity-records",
             "within the last day a job ran without a record, so its failure "
             "would go unnoticed");
     else
-        hf_health_add(health, "records", cluster, HF_CHECK_OK, "",
+        hf_health_add(health, HF_CHECK_RECORDS, cluster, HF_CHECK_OK, "",
                       "all jobs are recorded");
 }
 
@@ -280,11 +287,11 @@ static void check_limits(const struct arbiter_node *node,
 {
     const char *near = admission_near_limit(node->admission);
 
-    hf_health_add(health, "limits", "", near ? HF_CHECK_WARNING : HF_CHECK_OK,
-                  "at the limit, jobs are refused: run fewer, or raise it "
-                  "(\"Overload\" in arbiter(8))",
-                  "in the last 15 minutes, %s",
-                  near ? near : "no limit was near");
+    hf_health_add(
+        health, HF_CHECK_LIMITS, "", near ? HF_CHECK_WARNING : HF_CHECK_OK,
+        "at the limit, jobs are refused: run fewer, or raise it "
+        "(\"Overload\" in arbiter(8))",
+        "in the last 15 minutes, %s", near ? near : "no limit was near");
 }
 
 static void check_notifier(const struct arbiter_node *node,
@@ -296,15 +303,17 @@ static void check_notifier(const struct arbiter_node *node,
         node->context.now);
 
     if (report->undelivered[0])
-        hf_health_add(health, "notify", "", HF_CHECK_WARNING,
+        hf_health_add(health, HF_CHECK_NOTIFY, "", HF_CHECK_WARNING,
                       "it is being retried; try lockctl notify --test there",
                       "a message was not delivered: %s", report->undelivered);
     else if (policy_current(node->policy)->webhook[0])
-        hf_health_add(health, "notify", "",
+        hf_health_add(health, HF_CHECK_NOTIFY, "",
                       is_silent ? HF_CHECK_WARNING : HF_CHECK_OK,
                       "see systemctl status holdfast-notify there", "%s",
                       is_silent ? "lockctl notify is not running on this server"
                                 : "no message has failed");
+    else
+        hf_health_add_off(health, HF_CHECK_NOTIFY, "");
 }
 
 static void check_audit(const struct arbiter_node *node,
@@ -319,13 +328,15 @@ static void check_audit(const struct arbiter_node *node,
 
     if (policy_current(node->policy)->sinks.audit[0])
         hf_health_add(
-            health, "audit", "",
+            health, HF_CHECK_AUDIT, "",
             is_older(report->complete_at, AUDIT_LATE_S, now) ? HF_CHECK_CRITICAL
                                                              : HF_CHECK_OK,
             "locks are safe; see systemctl status holdfast-audit there",
             "the copy of the history has not been confirmed for %s%s%s",
             print_duration(report->complete_at, now).text, *cause ? ": " : "",
             cause);
+    else
+        hf_health_add_off(health, HF_CHECK_AUDIT, "");
 }
 
 static void check_archive(const struct arbiter_node *node,
@@ -335,35 +346,39 @@ static void check_archive(const struct arbiter_node *node,
     struct hf_time now = node->context.now;
 
     if (report->trouble[0])
-        hf_health_add(health, "archive", "", HF_CHECK_CRITICAL,
+        hf_health_add(health, HF_CHECK_ARCHIVE, "", HF_CHECK_CRITICAL,
                       "locks are safe; correct that, and run systemctl start "
                       "holdfast-archive there",
                       "the history was not archived: %s", report->trouble);
     else if (policy_current(node->policy)->sinks.archive[0])
         hf_health_add(
-            health, "archive", "",
+            health, HF_CHECK_ARCHIVE, "",
             is_older(report->complete_at, ARCHIVE_LATE_S, now)
                 ? HF_CHECK_CRITICAL
                 : HF_CHECK_OK,
             "locks are safe; see systemctl status holdfast-archive.timer there",
             "this server has not archived the history for %s",
             print_duration(report->complete_at, now).text);
+    else
+        hf_health_add_off(health, HF_CHECK_ARCHIVE, "");
 }
 
 static void add_etcd_servers(const struct shard *shard,
                              struct hf_health *health)
 {
     const struct hf_store_status *status = shard_traits(shard)->status;
+    struct hf_check *members =
+        hf_health_find(health, HF_CHECK_MEMBERS, shard->config.name);
 
     for (size_t i = 0; status && i < status->member_count; i++) {
         const char *trouble = NULL;
 
         if (probe_lacks_majority(shard->probe))
-            trouble = HF_SERVER_NO_MAJORITY;
+            trouble = "etcd has no majority";
         else if (!status->members[i].has_answered)
-            trouble = HF_SERVER_NO_ETCD;
+            trouble = "etcd does not answer";
         hf_health_add_server(health, status->members[i].address,
-                             shard->config.name, trouble);
+                             shard->config.name, trouble, members);
     }
 }
 
@@ -373,21 +388,26 @@ enum hf_err checks_run(const struct arbiter_node *node,
     struct arbiter_platform *platform = node->context.platform;
     bool has_majorities = true;
 
-    *health = (struct hf_health){.now_ms = node->context.wall.ns / 1000000};
+    *health = (struct hf_health){.now_ms = node->context.wall.ns / 1000000,
+                                 .version = PACKAGE_VERSION};
+    health_store_ids(node, health->stores);
     for (size_t i = 0; i < node->shards.count; i++) {
         const struct shard *shard = &node->shards.at[i];
+        const struct probe_report *report = probe_report(shard->probe);
 
+        health->empty_store |= report->is_sealed && !report->epoch;
         check_store(node, shard, health);
-        add_etcd_servers(shard, health);
         /* Without a majority, what we know of etcd is outdated, the trail falls
          * behind, and requests pile up. Reporting that would hide the cause. */
         if (probe_lacks_majority(shard->probe)) {
+            add_etcd_servers(shard, health);
             has_majorities = false;
             continue;
         }
         if (node->context.is_on_etcd) {
             check_move(shard, node->context.now, health);
             check_members(shard, health);
+            add_etcd_servers(shard, health);
             check_split_brain(shard, health);
             check_redundancy(shard, health);
             check_space(shard, health);

@@ -5,8 +5,8 @@
  * results from /health, and the alerts those from the metric holdfast_check.
  *
  * The checks that need files, certificates or sockets are in
- * arbiter/daemon/checks.c. A new check also needs a row in "Checks" of
- * docs/operations.md, and a test that uses tests/monitoring/checks.bash.
+ * arbiter/daemon/checks.c. A new check also needs a test that uses
+ * tests/monitoring/checks.bash.
  */
 #ifndef ARBITER_NODE_CHECKS_H
 #define ARBITER_NODE_CHECKS_H
@@ -15,9 +15,9 @@
 #include "arbiter/node/state.h"
 
 /* Run all checks, without a request to a store. If health_can_grant fails, at
- * least one result is critical. A check that does not apply, or whose subject
- * cannot be seen at present, has no result. The caller frees `health` with
- * hf_health_clear, also after an error. Error: NOMEM. */
+ * least one result is critical. A check whose subject cannot be seen at
+ * present has no entry, nor has a check of etcd on SQLite. The caller frees
+ * `health` with hf_health_clear, also after an error. Error: NOMEM. */
 enum hf_err checks_run(const struct arbiter_node *node,
                        struct hf_health *health);
 

@@ -3,6 +3,8 @@
  * shards, of the policy and of the load. */
 #include "arbiter/node/health.h"
 
+#include <stdio.h>
+
 enum hf_err health_check_load(const struct arbiter_node *node,
                               struct hf_error *error)
 {
@@ -36,4 +38,22 @@ bool health_can_renew(const struct arbiter_node *node, struct hf_error *why)
             return true;
     }
     return false;
+}
+
+void health_store_ids(const struct arbiter_node *node,
+                      char to[HF_STORE_IDS_SIZE])
+{
+    size_t used = 0;
+
+    for (size_t i = 0; i < node->shards.count; i++) {
+        const struct probe_report *report =
+            probe_report(node->shards.at[i].probe);
+
+        if (report->is_sealed || !report->store_id[0]) {
+            *to = '\0';
+            return;
+        }
+        used += (size_t)snprintf(to + used, HF_STORE_IDS_SIZE - used, "%s%s",
+                                 i ? "," : "", report->store_id);
+    }
 }

@@ -3,6 +3,7 @@
 #ifndef ARBITER_NODE_HEALTH_H
 #define ARBITER_NODE_HEALTH_H
 
+#include "api/health.h"
 #include "arbiter/node/state.h"
 
 /* Can the arbiter grant locks now? It can if each of its stores is able to
@@ -16,5 +17,8 @@ bool health_can_renew(const struct arbiter_node *node, struct hf_error *why);
  * OVERLOADED. */
 enum hf_err health_check_load(const struct arbiter_node *node,
                               struct hf_error *error);
+/* Set `to` like `stores` of struct hf_health. */
+void health_store_ids(const struct arbiter_node *node,
+                      char to[HF_STORE_IDS_SIZE]);
 
 #endif

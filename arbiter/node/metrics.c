@@ -174,6 +174,8 @@ static void print_checks(const struct arbiter_node *node, struct hf_buf *to)
     for (size_t i = 0; i < health.check_count; i++) {
         const struct hf_check *check = &health.checks[i];
 
+        if (check->off)
+            continue;
         (void)hf_buf_printf(to, "holdfast_check{check=\"%s%s%s\"} %d\n",
                             check->name,
                             check->cluster[0] ? "\",cluster=\"" : "",
@@ -247,8 +249,6 @@ static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
                        values[TRAIL_GAPS]);
 }
 
-/* Print the id of each shard's store. lockctl doctor compares these ids to
- * check that all arbiters use the same stores. */
 static void print_store_ids(const struct arbiter_node *node, struct hf_buf *to)
 {
     metrics_head(to, "store_info", "gauge",

@@ -11,8 +11,8 @@ struct arbiter_node;
 
 /* Append all metrics. `caller_expires` is when the certificate of the
  * requesting client expires, in seconds since 1970, and is printed as a metric
- * for lockctl doctor. If it is 0, that metric is omitted. Returns the buffer's
- * error, if any. */
+ * for lockctl doctor of 0.11.0. If it is 0, that metric is omitted. Returns the
+ * buffer's error, if any. */
 enum hf_err metrics_print(const struct arbiter_node *node,
                           int64_t caller_expires, struct hf_buf *to);
 

@@ -67,12 +67,14 @@ static void print_html(const char *nonce, struct hf_buf *to)
     (void)hf_buf_add_str(to, at);
 }
 
-static void print_checks(const struct arbiter_node *node, struct hf_buf *to)
+static void print_checks(const struct arbiter_node *node,
+                         int64_t caller_expires, struct hf_buf *to)
 {
     struct hf_health health;
+    enum hf_err err = checks_run(node, &health);
 
-    if (checks_run(node, &health) ||
-        hf_field_encode(hf_health_fields, &health, to))
+    health.caller_expires = caller_expires;
+    if (err || hf_field_encode(hf_health_fields, &health, to))
         to->failed = HF_ERR_NOMEM;
     (void)hf_buf_add_str(to, "\n");
     hf_health_clear(&health);
@@ -99,7 +101,8 @@ static int print_page(const struct arbiter_node *node,
     if (page == HTML)
         print_html(nonce, to);
     else if (page == CHECKS)
-        print_checks(node, to);
+        print_checks(
+            node, identity_expiry(&node->context, node->policy, exchange), to);
     else if (page == METRICS)
         (void)metrics_print(
             node, identity_expiry(&node->context, node->policy, exchange), to);

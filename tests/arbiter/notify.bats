@@ -150,6 +150,18 @@ set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
     told '^OVER arbiter on '
 }
 
+@test "a check that is switched off is over, although another still warns" {
+    echo 'arbiters: [localhost:2]' >>arbiter.yaml
+    echo "audit: $D/copy.db" >>arbiter.yaml
+    arbiter_stop
+    arbiter_start --config="$D/arbiter.yaml" --address=s1:7420
+    notifier_start
+    within 120 grep '^PROBLEM check audit on s1' posted
+    sed -i 's/^audit: .*/audit: off/' arbiter.yaml
+    lockctl policy apply
+    told '^OVER check audit on s1'
+}
+
 @test "a notifier that starts while its arbiter is down tells that" {
     notifier_start
     within 60 is_elected

@@ -98,3 +98,18 @@ load checks
     advance
     doctor_says ok seal
 }
+
+@test "each check of checks.def is in the guide, and has a result or is off" {
+    local name
+    begin
+    touch "$D/state/snapshot.stamp"
+    doctor_says ok space
+    answers 200 GET /health >/dev/null
+    for name in $(grep ^HF_CHECK "$HF_SRC/src/api/checks.def" | cut -d '"' -f 2); do
+        echo "$name"
+        grep -q "^|[^|]*\`$name\`" "$HF_SRC/docs/operations.md"
+        jq -e --arg name "$name" 'any(.checks[]; .name == $name)' "$D/body"
+    done
+    jq -e '.checks[] | select(.name == "audit") | .off' "$D/body"
+    lacks "$D/doctor" ' audit '
+}

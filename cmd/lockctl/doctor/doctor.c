@@ -13,7 +13,7 @@
 #include "api/wire.h"
 #include "base/escape.h"
 #include "base/fnv.h"
-#include "base/words.h"
+#include "cli/phrase.h"
 #include "client/config.h"
 #include "client/open.h"
 #include "client/remote/failover.h"
@@ -24,12 +24,8 @@
 #include "cmd/lockctl/crontab/mistakes.h"
 #include "cmd/lockctl/doctor/trial_job.h"
 
-enum { CLOCK_OFF_S = 2, ANSWER_MAX = 1 << 20, VERSION_SIZE = 32 };
+enum { CLOCK_OFF_S = 2, ANSWER_MAX = 1 << 20 };
 
-/* How the labels of the metric holdfast_issuer_unreachable begin. */
-#define ISSUER_LABEL "{issuer=\""
-
-enum page { METRICS, HEALTH, PAGES };
 enum level {
     OK = HF_CHECK_OK,
     WARNING = HF_CHECK_WARNING,
@@ -47,7 +43,9 @@ struct doctor {
     /* This host's certificate has been checked already. */
     bool has_seen_host;
     struct hf_http_client *http;
-    struct hf_http_call calls[PAGES * HF_ADDRESSES_MAX];
+    struct hf_http_call calls[HF_ADDRESSES_MAX];
+    struct hf_health
+        healths[HF_ADDRESSES_MAX]; /* zero if the call has failed */
 };
 
 /* Reports the result of one check. `remedy` is shown only if the level is not
@@ -82,78 +80,30 @@ report_check(struct doctor *doctor, enum level level, const char *check,
                        check, where, found, remedy);
 }
 
-/* ---- fetching and reading metrics ---------------------------------------- */
+/* ---- fetching ------------------------------------------------------------ */
 
 /*
- * Requests /metrics and /health from all arbiter addresses in parallel. There
+ * Requests /health from all arbiter addresses in parallel. There
  * is no failover, because each answer must come from the address that was
  * asked.
  */
 static void fetch_pages(struct doctor *doctor)
 {
-    static const struct hf_http_request requests[PAGES] = {
-        [METRICS] = {.method = "GET", .target = "/metrics"},
-        [HEALTH] = {.method = "GET", .target = "/health"}};
+    static const struct hf_http_request request = {.method = "GET",
+                                                   .target = "/health"};
     struct hf_sys *sys = &doctor->ctl->sys;
     struct hf_time until = hf_time_add(sys->steady(sys), HF_FAILOVER_TIMEOUT);
     struct hf_http_client *http = doctor->http;
     struct hf_http_call *calls = doctor->calls;
-    size_t count = PAGES * http->endpoints.count;
+    size_t count = http->endpoints.count;
 
     for (size_t i = 0; i < count; i++) {
-        calls[i] = (struct hf_http_call){.request = &requests[i % PAGES],
-                                         .address = i / PAGES};
+        calls[i] = (struct hf_http_call){.request = &request, .address = i};
         hf_buf_init(&calls[i].answer, ANSWER_MAX);
         http->ops->submit(http, &calls[i], sys->steady(sys));
     }
     for (size_t i = 0; i < count; i++)
         lockctl_await_http(doctor->ctl, http, &calls[i], until);
-}
-
-/* Finds the first line of the metric holdfast_NAME in `metrics`. Returns the
- * text after the metric's name, or NULL if there is no such line. */
-static const char *find_metric(const char *metrics, const char *name)
-{
-    size_t size = strlen(name);
-
-    while ((metrics = strstr(metrics, "\nholdfast_"))) {
-        metrics += strlen("\nholdfast_");
-        if (!strncmp(metrics, name, size) &&
-            (metrics[size] == ' ' || metrics[size] == '{'))
-            return metrics + size;
-    }
-    return NULL;
-}
-
-/*
- * Returns the highest value among the lines of the metric holdfast_NAME, or -1
- * if there is none. Values above 2^50 are ignored, so that arithmetic on the
- * result cannot overflow.
- */
-static int64_t metric_value(const char *metrics, const char *name)
-{
-    int64_t most = -1;
-
-    while ((metrics = find_metric(metrics, name))) {
-        long long number = strtoll(metrics + strcspn(metrics, " "), NULL, 10);
-
-        if (number > most && number <= INT64_C(1) << 50)
-            most = number;
-    }
-    return most;
-}
-
-/* Copies the label "version" of a metric to `to`, or "" if it has none. Returns
- * `to`. */
-static const char *metric_version(const char *metrics, const char *name,
-                                  char to[VERSION_SIZE])
-{
-    static const char label[] = "{version=\"";
-    const char *at = find_metric(metrics, name);
-
-    at = at && !strncmp(at, label, strlen(label)) ? at + strlen(label) : "";
-    (void)snprintf(to, VERSION_SIZE, "%.*s", (int)strcspn(at, "\""), at);
-    return to;
 }
 
 /* ---- checks -------------------------------------------------------------- */
@@ -182,6 +132,8 @@ static void report_results(struct doctor *doctor, const char *where,
         const struct hf_check *check = &health->checks[i];
         enum level level = (enum level)check->level;
 
+        if (check->off)
+            continue;
         if (check->cluster[0])
             report_check(doctor, level, check->name, where, check->remedy,
                          "cluster %s: %s", check->cluster, check->found);
@@ -191,14 +143,13 @@ static void report_results(struct doctor *doctor, const char *where,
     }
 }
 
-static void check_own_certificate(struct doctor *doctor, const char *metrics,
+static void check_own_certificate(struct doctor *doctor, int64_t expires,
                                   int64_t now)
 {
     struct hf_health health = {.now_ms = now * 1000};
 
     hf_health_add_expiry(
-        &health, "certificate", "", "it",
-        metric_value(metrics, "caller_certificate_expires_seconds"),
+        &health, HF_CHECK_CERTIFICATE, "", "it", expires,
         "run lockctl host renew, and see why holdfast-renew.timer has not");
     report_results(doctor, "this host", &health);
     hf_health_clear(&health);
@@ -218,11 +169,10 @@ static void check_clock(struct doctor *doctor, const char *where, int64_t time,
         off = time - asked;
     else if (time > answered)
         off = time - answered;
-    if (time >= 0)
-        report_check(
-            doctor, llabs(off) > CLOCK_OFF_S ? WARNING : OK, "clock", where,
-            "locks are safe, but records get wrong times: set up NTP on both",
-            "%lld s %s this host", llabs(off), off < 0 ? "behind" : "ahead of");
+    report_check(
+        doctor, llabs(off) > CLOCK_OFF_S ? WARNING : OK, "clock", where,
+        "locks are safe, but records get wrong times: set up NTP on both",
+        "%lld s %s this host", llabs(off), off < 0 ? "behind" : "ahead of");
 }
 
 /* Checks that the call was answered with the status 200. */
@@ -240,34 +190,18 @@ static enum hf_err check_answer(const struct hf_http_call *call,
                         call->request->target, error->text);
 }
 
-static void report_service(struct doctor *doctor, const char *where,
-                           const struct hf_http_call *call)
+static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
+                          int64_t answered)
 {
-    struct hf_health health = {.now_ms = 0};
+    const struct hf_http_call *call = &doctor->calls[i];
+    const char *where = doctor->http->addresses[i];
+    struct hf_health *health = &doctor->healths[i];
     struct hf_error error;
 
     if (check_answer(call, &error) ||
         hf_field_decode(hf_health_fields, call->answer.data, call->answer.size,
-                        &health, &error))
-        report_check(doctor, FAILURE, "health", where,
-                     "the service was not checked; if that arbiter is older "
-                     "than this host, upgrade it",
-                     "%s", error.text);
-    else
-        report_results(doctor, where, &health);
-    hf_health_clear(&health);
-}
-
-static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
-                          int64_t answered)
-{
-    const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
-    const char *where = doctor->http->addresses[i];
-    const char *metrics = call->answer.data;
-    char text[VERSION_SIZE];
-    struct hf_error error;
-
-    if (check_answer(call, &error)) {
+                        health, &error)) {
+        hf_health_clear(health);
         report_check(
             doctor, FAILURE, "arbiter", where,
             "check the network, the certificates, and systemctl status "
@@ -276,50 +210,28 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
         return;
     }
     if (!doctor->has_seen_host)
-        check_own_certificate(doctor, metrics, answered);
-    doctor->has_seen_host = true;
+        check_own_certificate(doctor, health->caller_expires, answered);
+    doctor->has_seen_host |= health->caller_expires != 0;
     report_check(doctor, OK, "arbiter", where, "", "answers");
-    (void)metric_version(metrics, "build_info", text);
     report_check(
-        doctor, strcmp(text, PACKAGE_VERSION) ? WARNING : OK, "version", where,
+        doctor, strcmp(health->version, PACKAGE_VERSION) ? WARNING : OK,
+        "version", where,
         "this host has " PACKAGE_VERSION "; upgrade arbiters first, then hosts",
-        "%s", text);
-    check_clock(doctor, where, metric_value(metrics, "time_seconds"), asked,
-                answered);
-    report_service(doctor, where, &doctor->calls[PAGES * i + HEALTH]);
+        "%s", health->version[0] ? health->version : "an older version");
+    check_clock(doctor, where, health->now_ms / 1000, asked, answered);
+    report_results(doctor, where, health);
 }
 
-/* Returns the metrics of arbiter number `i`, or NULL unless that arbiter is
- * ready and reports the identity of its store. */
-static const char *metrics_if_ready(const struct doctor *doctor, size_t i)
+/* Returns an item of the comma-separated `list` that `other` lacks, or "". */
+static struct phrase find_missing(const char *other, const char *list)
 {
-    const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
+    struct phrase item;
 
-    if (call->status != 200 || !call->answer.size ||
-        metric_value(call->answer.data, "ready") != 1 ||
-        !find_metric(call->answer.data, "store_info"))
-        return NULL;
-    return call->answer.data;
-}
-
-/*
- * Looks for a line of the metric holdfast_NAME that `metrics` has and `other`
- * lacks. Only the first label of each line is compared. Returns that line's
- * labels, or NULL if there is no such line.
- */
-static const char *find_missing(const char *other, const char *metrics,
-                                const char *name)
-{
-    while ((metrics = find_metric(metrics, name))) {
-        size_t size = strcspn(metrics, ",}\n");
-        const char *at = find_metric(other, name);
-
-        while (at && strncmp(at, metrics, size) != 0)
-            at = find_metric(at, name);
-        if (!at)
-            return metrics;
+    while (hf_map_next(&list, item.text, sizeof(item.text))) {
+        if (!hf_map_list_contains(other, item.text))
+            return item;
     }
-    return NULL;
+    return (struct phrase){""};
 }
 
 /*
@@ -330,11 +242,7 @@ static const char *find_missing(const char *other, const char *metrics,
 static void check_empty_stores(struct doctor *doctor, const char *ready)
 {
     for (size_t i = 0; i < doctor->http->endpoints.count; i++) {
-        const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
-
-        if (call->status == 200 && call->answer.size &&
-            metric_value(call->answer.data, "sealed") == 1 &&
-            metric_value(call->answer.data, "epoch") == 0)
+        if (doctor->healths[i].empty_store)
             report_check(doctor, FAILURE, "store", doctor->http->addresses[i],
                          "do not initialize or restore it, but correct that "
                          "arbiter's addresses and prefix of etcd",
@@ -348,7 +256,8 @@ static void check_empty_stores(struct doctor *doctor, const char *ready)
  * already been reported. An arbiter has one store per etcd cluster. While
  * clusters are being added or removed, one arbiter may have more of them than
  * another. So the check also passes if one arbiter's stores are a subset of the
- * other's.
+ * other's. The arbiters compare their stores too, but only with the arbiters
+ * that they know.
  */
 static void check_stores(struct doctor *doctor)
 {
@@ -356,19 +265,19 @@ static void check_stores(struct doctor *doctor)
     const char *first_address = NULL;
 
     for (size_t i = 0; i < doctor->http->endpoints.count; i++) {
-        const char *metrics = metrics_if_ready(doctor, i);
+        const char *stores = doctor->healths[i].stores;
         const char *where = doctor->http->addresses[i];
         bool is_same;
 
-        if (!metrics)
+        if (!*stores)
             continue;
         if (!first) {
-            first = metrics;
+            first = stores;
             first_address = where;
             continue;
         }
-        is_same = !find_missing(first, metrics, "store_info") ||
-                  !find_missing(metrics, first, "store_info");
+        is_same = !find_missing(first, stores).text[0] ||
+                  !find_missing(stores, first).text[0];
         report_check(
             doctor, is_same ? OK : FAILURE, "store", where,
             "two jobs can hold one key: stop the arbiter with the wrong store, "
@@ -387,19 +296,18 @@ static void check_stores(struct doctor *doctor)
  */
 static void check_missing_issuers(struct doctor *doctor, size_t i)
 {
-    const char *metrics = metrics_if_ready(doctor, i);
+    const struct hf_health *own = &doctor->healths[i];
 
-    for (size_t j = 0; metrics && j < doctor->http->endpoints.count; j++) {
-        const char *other = metrics_if_ready(doctor, j);
-        const char *name =
-            other ? find_missing(metrics, other, "issuer_unreachable") : NULL;
+    for (size_t j = 0; own->stores[0] && j < doctor->http->endpoints.count;
+         j++) {
+        const struct hf_health *other = &doctor->healths[j];
+        struct phrase name = find_missing(own->issuers, other->issuers);
 
-        if (!name || !hf_begins_with(name, ISSUER_LABEL))
+        if (!other->stores[0] || !name.text[0])
             continue;
-        name += strlen(ISSUER_LABEL);
         report_check(doctor, WARNING, "issuer", doctor->http->addresses[i],
                      "run lockctl policy apply on the server that has it",
-                     "lacks %.*s, which %s has", (int)strcspn(name, "\""), name,
+                     "lacks %s, which %s has", name.text,
                      doctor->http->addresses[j]);
         return;
     }
@@ -424,7 +332,7 @@ static void fetch_from_present_arbiters(struct doctor *doctor)
     doctor->http->follows_arbiters = false;
     if (hash_addresses(doctor->http) == before)
         return;
-    for (size_t i = 0; i < PAGES * HF_ADDRESSES_MAX; i++)
+    for (size_t i = 0; i < HF_ADDRESSES_MAX; i++)
         hf_buf_clear(&doctor->calls[i].answer);
     fetch_pages(doctor);
 }
@@ -442,8 +350,10 @@ static void check_all(struct doctor *doctor)
     check_stores(doctor);
     for (size_t i = 0; i < count; i++)
         check_missing_issuers(doctor, i);
-    for (size_t i = 0; i < PAGES * count; i++)
+    for (size_t i = 0; i < count; i++) {
         hf_buf_clear(&doctor->calls[i].answer);
+        hf_health_clear(&doctor->healths[i]);
+    }
 }
 
 /* A mistake in a variable stops all lines below it, and is reported only once.

@@ -8,14 +8,9 @@
 #include "api/health.h"
 #include "api/wire.h"
 #include "base/duration.h"
-#include "base/words.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/read/jobs.h"
 
-/* The checks whose results do not depend on the arbiter that makes them. */
-#define CLUSTER_CHECKS                                                         \
-    "majority seal members redundancy space records ca "                       \
-    "etcd-ca etcd-server move"
 #define HEALTH_LIMIT hf_duration_ms(5000)
 
 enum {
@@ -258,55 +253,13 @@ static enum hf_err read_health(struct poller *poller, struct hf_health *health,
     return err;
 }
 
-/* Returns the check `name` if it has that level, or NULL. A `cluster` of NULL
- * stands for any. */
-static const struct hf_check *find_check(const struct hf_health *health,
-                                         const char *name, const char *cluster,
-                                         enum hf_check_level level)
-{
-    for (size_t i = 0; i < health->check_count; i++) {
-        const struct hf_check *check = &health->checks[i];
-
-        if (check->level == level && strcmp(check->name, name) == 0 &&
-            (!cluster || strcmp(check->cluster, cluster) == 0))
-            return check;
-    }
-    return NULL;
-}
-
-static bool lacks_majority(const struct hf_health *health, const char *cluster)
-{
-    return find_check(health, "majority", cluster, HF_CHECK_CRITICAL) != NULL;
-}
-
-/* Returns the check with the cause and the remedy for this server, or NULL. */
-static const struct hf_check *check_about(const struct hf_health *health,
-                                          const struct hf_server_health *server)
-{
-    if (strstr(server->text, HF_SERVER_NO_ETCD))
-        return find_check(health, "members", server->cluster,
-                          HF_CHECK_CRITICAL);
-    return find_check(health, "arbiters", NULL, HF_CHECK_WARNING);
-}
-
-/* Returns whether the check only says what see_server says. */
-static bool repeats_servers(const struct hf_health *health,
-                            const struct hf_check *check)
-{
-    for (size_t i = 0; i < health->server_count; i++) {
-        if (check_about(health, &health->servers[i]) == check)
-            return true;
-    }
-    return strcmp(check->name, "arbiters") == 0;
-}
-
 static void see_check(struct poller *poller, const struct hf_check *check)
 {
-    bool is_shared = hf_word_index(CLUSTER_CHECKS, " ", check->name) >= 0;
-    struct phrase subject =
-        phrase_of("check %s%s%s%s%s", check->name,
-                  check->cluster[0] ? " of " : "", check->cluster,
-                  is_shared ? "" : " on ", is_shared ? "" : poller->server);
+    bool is_shared = check->scope == HF_SCOPE_CLUSTER;
+    const char *server = check->server[0] ? check->server : poller->server;
+    struct phrase subject = phrase_of(
+        "check %s%s%s%s%s", check->name, check->cluster[0] ? " of " : "",
+        check->cluster, is_shared ? "" : " on ", is_shared ? "" : server);
     const struct finding finding = {
         .source = is_shared ? SOURCE_CLUSTER : SOURCE_SERVER,
         .subject = subject.text,
@@ -315,8 +268,11 @@ static void see_check(struct poller *poller, const struct hf_check *check)
         .command = "lockctl doctor",
     };
 
+    /* see_server says the same. */
+    if (is_shared && check->server[0])
+        return;
     /* A message that arrives would contradict the check of the delivery. */
-    if (strcmp(check->name, "notify") != 0)
+    if (!hf_check_is(check, HF_CHECK_NOTIFY))
         see(poller, &finding, check->level != HF_CHECK_OK);
 }
 
@@ -324,9 +280,11 @@ static void see_check(struct poller *poller, const struct hf_check *check)
 static void see_server(struct poller *poller, const struct hf_health *health,
                        const struct hf_server_health *server)
 {
-    const struct hf_check *check = check_about(health, server);
-    struct phrase text = check ? phrase_of("%s (%s)", server->text, check->text)
-                               : phrase_of("%s", server->text);
+    const struct hf_check *majority =
+        hf_health_find(health, HF_CHECK_MAJORITY, server->cluster);
+    struct phrase text = server->cause[0]
+                             ? phrase_of("%s (%s)", server->text, server->cause)
+                             : phrase_of("%s", server->text);
     struct phrase subject =
         phrase_of("server %s%s%s", server->name,
                   server->cluster[0] ? " of " : "", server->cluster);
@@ -337,8 +295,7 @@ static void see_server(struct poller *poller, const struct hf_health *health,
                                     .command = "lockctl doctor"};
 
     /* Without a majority, nothing is known of the etcd of a single server. */
-    if (lacks_majority(health, server->cluster) &&
-        (server->healthy || strcmp(server->text, HF_SERVER_NO_MAJORITY) == 0))
+    if (majority && majority->level != HF_CHECK_OK && !server->cause[0])
         return;
     see(poller, &finding, !server->healthy);
 }
@@ -350,14 +307,23 @@ static enum hf_check_level see_health(struct poller *poller,
     enum hf_check_level worst = HF_CHECK_OK;
 
     for (size_t i = 0; i < health->check_count; i++) {
-        if (!repeats_servers(health, &health->checks[i]))
-            see_check(poller, &health->checks[i]);
+        see_check(poller, &health->checks[i]);
         if (health->checks[i].level > worst)
             worst = health->checks[i].level;
     }
     for (size_t i = 0; i < health->server_count; i++)
         see_server(poller, health, &health->servers[i]);
     return worst;
+}
+
+static bool has_all_majorities(const struct hf_health *health)
+{
+    for (size_t i = 0; i < health->check_count; i++) {
+        if (hf_check_is(&health->checks[i], HF_CHECK_MAJORITY) &&
+            health->checks[i].level != HF_CHECK_OK)
+            return false;
+    }
+    return true;
 }
 
 /* Records whether `what` could be read. `error` is NULL if so. */
@@ -380,7 +346,7 @@ void poller_run(struct poller *poller)
     struct hf_error error;
     bool has_failed = read_health(poller, &health, &error);
     enum hf_check_level worst = see_health(poller, &health);
-    bool has_majority = !lacks_majority(&health, NULL);
+    bool has_majority = has_all_majorities(&health);
 
     hf_health_clear(&health);
     if (!poller->jobs_read_ms || !tracker_needs(poller->tracker, SOURCE_JOBS))

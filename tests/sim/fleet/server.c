@@ -151,7 +151,8 @@ static void log_line(struct arbiter_platform *platform,
 static void run_checks(struct arbiter_platform *platform,
                        struct hf_health *health)
 {
-    hf_health_add_server(health, server_of(platform)->machine->name, "", NULL);
+    hf_health_add_server(health, server_of(platform)->machine->name, "", NULL,
+                         NULL);
 }
 
 static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)
