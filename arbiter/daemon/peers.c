@@ -10,9 +10,9 @@
 #include "base/words.h"
 #include "store/etcd/net/resolver.h"
 
-/* A connection has this long to be established. The next one follows at once.
- */
-#define ROUND_EVERY hf_duration_ms(2000)
+/* A connection has two halves of a round to be established. The next one
+ * follows at once. In the second half it is offered our stores. */
+#define HALF_ROUND hf_duration_ms(1000)
 /* An arbiter is down after this many rounds in a row without a connection. The
  * first rounds after our start only look up the names. */
 enum { MISSED_MAX = 3 };
@@ -21,11 +21,16 @@ struct peers {
     const char *own_address;               /* may be NULL */
     struct hf_endpoint_list named;         /* one entry for each arbiter */
     unsigned int missed[HF_ENDPOINTS_MAX]; /* in the order of `named` */
-    struct hf_endpoint_list resolved;      /* one entry for each IP address */
+    /* For how many more rounds each counts as having another store. In the
+     * order of `named`. */
+    unsigned int differs[HF_ENDPOINTS_MAX];
+    struct hf_endpoint_list resolved; /* one entry for each IP address */
     struct hf_connection connections[HF_ENDPOINTS_MAX]; /* to `resolved` */
+    struct hf_tls_conn *offers[HF_ENDPOINTS_MAX];       /* on `connections` */
     struct hf_resolver *resolver;
     int epoll; /* for the resolver, whose answers are collected in each round */
     struct hf_time next_at;
+    bool is_first_half;
 };
 
 static enum hf_err read_addresses(const char *list, struct hf_endpoint_list *to,
@@ -76,8 +81,11 @@ enum hf_err peers_new(const char *addresses, const char *own_address,
 
 static void close_connections(struct peers *peers)
 {
-    for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++)
+    for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++) {
+        hf_tls_conn_free(peers->offers[i]);
+        peers->offers[i] = NULL;
         hf_connection_close(&peers->connections[i]);
+    }
 }
 
 void peers_free(struct peers *peers)
@@ -97,35 +105,39 @@ static bool is_own(const struct peers *peers, const char *address)
     return peers->own_address && strcmp(peers->own_address, address) == 0;
 }
 
-/* Has any IP address of this arbiter accepted the connection of this round? */
-static bool has_accepted(struct peers *peers, const char *address)
+static bool is_connected(struct peers *peers, size_t i)
 {
     char unused[1];
 
-    for (size_t i = 0; i < peers->resolved.count; i++) {
-        if (peers->connections[i].fd >= 0 &&
-            strcmp(peers->resolved.at[i].authority, address) == 0 &&
-            hf_connection_ready(&peers->connections[i], unused,
-                                sizeof(unused)) == 0)
-            return true;
-    }
-    return false;
+    return peers->connections[i].fd >= 0 &&
+           hf_connection_ready(&peers->connections[i], unused,
+                               sizeof(unused)) == 0;
 }
 
-struct hf_time peers_tick(struct peers *peers, struct hf_time now)
+/* Record what this round has shown of arbiter number `peer`, at any of its IP
+ * addresses. */
+static void judge(struct peers *peers, size_t peer)
 {
-    if (!peers)
-        return HF_TIME_NEVER;
-    if (!hf_time_reached(peers->next_at, now))
-        return peers->next_at;
-    for (size_t i = 0; i < peers->named.count; i++) {
-        const char *address = peers->named.at[i].authority;
+    const char *address = peers->named.at[peer].authority;
 
-        if (is_own(peers, address) || has_accepted(peers, address))
-            peers->missed[i] = 0;
-        else if (peers->missed[i] < MISSED_MAX)
-            peers->missed[i]++;
+    peers->missed[peer] += peers->missed[peer] < MISSED_MAX;
+    peers->differs[peer] -= peers->differs[peer] > 0;
+    if (is_own(peers, address))
+        peers->missed[peer] = 0;
+    for (size_t i = 0; i < peers->resolved.count; i++) {
+        if (strcmp(peers->resolved.at[i].authority, address) != 0)
+            continue;
+        if (peers->offers[i] || is_connected(peers, i))
+            peers->missed[peer] = 0;
+        if (hf_tls_has_other_store(peers->offers[i]))
+            peers->differs[peer] = MISSED_MAX;
     }
+}
+
+static void begin_round(struct peers *peers, struct hf_time now)
+{
+    for (size_t i = 0; i < peers->named.count; i++)
+        judge(peers, i);
     close_connections(peers);
     (void)hf_resolver_step(peers->resolver, &peers->resolved, now);
     for (size_t i = 0; i < peers->resolved.count; i++) {
@@ -134,7 +146,30 @@ struct hf_time peers_tick(struct peers *peers, struct hf_time now)
         if (endpoint->address_size && !is_own(peers, endpoint->authority))
             (void)hf_connection_open(&peers->connections[i], endpoint, NULL);
     }
-    peers->next_at = hf_time_add(now, ROUND_EVERY);
+}
+
+static void offer_stores(struct peers *peers, struct hf_tls *tls)
+{
+    for (size_t i = 0; i < peers->resolved.count; i++) {
+        if (is_connected(peers, i))
+            peers->offers[i] =
+                hf_tls_offer_stores(tls, peers->connections[i].fd);
+    }
+}
+
+struct hf_time peers_tick(struct peers *peers, struct hf_tls *tls,
+                          struct hf_time now)
+{
+    if (!peers)
+        return HF_TIME_NEVER;
+    if (!hf_time_reached(peers->next_at, now))
+        return peers->next_at;
+    peers->is_first_half = !peers->is_first_half;
+    if (peers->is_first_half)
+        begin_round(peers, now);
+    else if (tls)
+        offer_stores(peers, tls);
+    peers->next_at = hf_time_add(now, HALF_ROUND);
     return peers->next_at;
 }
 
@@ -142,8 +177,11 @@ void peers_check(const struct peers *peers, const char *proxies,
                  struct hf_health *health)
 {
     hf_health_add_off(health, HF_CHECK_ARBITERS, "");
+    hf_health_add_off(health, HF_CHECK_STORE, "");
     if (!peers)
         return;
+    hf_health_add(health, HF_CHECK_STORE, "", HF_CHECK_OK, "",
+                  "no arbiter has shown a different store");
     hf_health_add(health, HF_CHECK_ARBITERS, "", HF_CHECK_OK, "",
                   "none of %zu is down", peers->named.count);
     for (size_t i = 0; i < peers->named.count; i++) {
@@ -151,6 +189,10 @@ void peers_check(const struct peers *peers, const char *proxies,
         bool is_down = peers->missed[i] == MISSED_MAX;
         const char *trouble = NULL;
 
+        if (peers->differs[i])
+            hf_health_add(health, HF_CHECK_STORE, "", HF_CHECK_CRITICAL,
+                          HF_OTHER_STORE_ADVICE,
+                          "the arbiter at %s serves another store", address);
         if (is_down && hf_word_index(proxies, ",", address) >= 0) {
             trouble = "the proxy does not answer";
             hf_health_add(health, HF_CHECK_ARBITERS, "", HF_CHECK_WARNING,

@@ -23,6 +23,7 @@
 #include "arbiter/daemon/sd_notify.h"
 #include "arbiter/daemon/store.h"
 #include "arbiter/log/log.h"
+#include "arbiter/node/health.h"
 
 /* The number of file descriptors that are reserved for uses other than client
  * connections. */
@@ -321,6 +322,7 @@ static struct hf_time run_turn(struct daemon *daemon)
     struct hf_time now = now_of(daemon);
     struct hf_exchange *exchange;
     struct hf_time wake_at;
+    char stores[HF_STORE_IDS_SIZE];
     eventfd_t ignored;
 
     (void)eventfd_read(daemon->worker_event, &ignored);
@@ -333,7 +335,10 @@ static struct hf_time run_turn(struct daemon *daemon)
         arbiter_store_notice(daemon->is_on_etcd, daemon->stores[i].label,
                              daemon->stores[i].store);
     wake_at = hf_time_min(wake_at, reload_changed_certificates(daemon, now));
-    wake_at = hf_time_min(wake_at, peers_tick(daemon->peers, now));
+    health_store_ids(daemon->node, stores);
+    if (daemon->tls)
+        hf_tls_set_stores(daemon->tls, stores);
+    wake_at = hf_time_min(wake_at, peers_tick(daemon->peers, daemon->tls, now));
     follow_policy(daemon);
     wake_at = hf_time_min(wake_at, arbiter_oidc_tick(&daemon->issuers, now));
     return hf_time_min(wake_at, hf_server_wake_at(daemon->server));

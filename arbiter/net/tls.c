@@ -12,6 +12,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "api/health.h"
 #include "arbiter/net/tls_name.h"
 #include "base/fnv.h"
 
@@ -27,6 +28,10 @@ enum { READS_PER_CALL = 32 };
  * in one call, before it knows whether the client can be trusted. */
 enum { CLIENT_CHAIN_BYTES_MAX = 16384 };
 
+/* The ALPN protocol that two arbiters agree on if they have no store in common.
+ */
+#define OTHER_STORE "holdfast-other-store"
+
 struct hf_tls {
     SSL_CTX *context;
     char *chain;
@@ -34,6 +39,10 @@ struct hf_tls {
     char *client_ca; /* may be NULL */
     bool is_required;
     uint64_t version; /* version_of_files() at the last attempt to load */
+    /* The ids of our stores and then OTHER_STORE, as a list of ALPN protocols.
+     */
+    unsigned char stores[HF_STORE_IDS_SIZE + sizeof(OTHER_STORE)];
+    unsigned int stores_size;
 };
 
 struct hf_tls_conn {
@@ -59,6 +68,51 @@ void hf_tls_require_certificate(struct hf_tls *tls, bool is_required)
 {
     tls->is_required = is_required;
     set_verify(tls, tls->context);
+}
+
+static void add_protocol(struct hf_tls *tls, const char *name, size_t size)
+{
+    tls->stores[tls->stores_size++] = (unsigned char)size;
+    memcpy(tls->stores + tls->stores_size, name, size);
+    tls->stores_size += (unsigned int)size;
+}
+
+void hf_tls_set_stores(struct hf_tls *tls, const char *ids)
+{
+    tls->stores_size = 0;
+    while (*ids) {
+        size_t size = strcspn(ids, ",");
+
+        add_protocol(tls, ids, size);
+        ids += size + (ids[size] == ',');
+    }
+    if (tls->stores_size)
+        add_protocol(tls, OTHER_STORE, strlen(OTHER_STORE));
+}
+
+/* Select the first of our protocols that the client offers, if there is one. */
+static int select_store(SSL *ssl, const unsigned char **out,
+                        unsigned char *out_size, const unsigned char *offer,
+                        unsigned int offer_size, void *context)
+{
+    const struct hf_tls *tls = context;
+    unsigned char *selected;
+
+    (void)ssl;
+    if (SSL_select_next_proto(&selected, out_size, tls->stores,
+                              tls->stores_size, offer,
+                              offer_size) != OPENSSL_NPN_NEGOTIATED)
+        return SSL_TLSEXT_ERR_NOACK;
+    *out = selected;
+    return SSL_TLSEXT_ERR_OK;
+}
+
+/* Connections may keep the context for longer than `tls` exists. */
+static void release_context(struct hf_tls *tls)
+{
+    if (tls->context)
+        SSL_CTX_set_alpn_select_cb(tls->context, NULL, NULL);
+    SSL_CTX_free(tls->context);
 }
 
 /* ---- files -------------------------------------------------------------- */
@@ -191,7 +245,7 @@ static void complete_chain(SSL_CTX *context)
 
 enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
 {
-    SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+    SSL_CTX *context = SSL_CTX_new(TLS_method());
     enum hf_err err;
 
     /* Record the version before reading the files, so that a change during the
@@ -225,9 +279,10 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
         return err;
     }
     complete_chain(context);
+    SSL_CTX_set_alpn_select_cb(context, select_store, tls);
     /* OpenSSL counts references, so existing connections keep the old context
      * alive. */
-    SSL_CTX_free(tls->context);
+    release_context(tls);
     tls->context = context;
     return HF_ERR_OK;
 }
@@ -304,7 +359,7 @@ void hf_tls_free(struct hf_tls *tls)
 {
     if (!tls)
         return;
-    SSL_CTX_free(tls->context);
+    release_context(tls);
     free(tls->chain);
     free(tls->key);
     free(tls->client_ca);
@@ -459,4 +514,33 @@ enum hf_err hf_tls_conn_peer(struct hf_tls_conn *conn, struct hf_peer *peer)
     peer->issued = conn->names.issued;
     peer->expires = conn->names.expires;
     return HF_ERR_OK;
+}
+
+struct hf_tls_conn *hf_tls_offer_stores(struct hf_tls *tls, int fd)
+{
+    struct hf_tls_conn *conn = hf_tls_conn_new(tls, fd);
+
+    if (conn && tls->stores_size && begin_call(conn) &&
+        SSL_set_alpn_protos(conn->ssl, tls->stores, tls->stores_size) == 0) {
+        SSL_certs_clear(conn->ssl);
+        SSL_set_verify(conn->ssl, SSL_VERIFY_NONE, NULL);
+        SSL_set_connect_state(conn->ssl);
+        (void)SSL_do_handshake(conn->ssl);
+    }
+    ERR_clear_error();
+    return conn;
+}
+
+bool hf_tls_has_other_store(struct hf_tls_conn *conn)
+{
+    const unsigned char *name;
+    unsigned int size;
+
+    if (!conn || !conn->ssl || SSL_is_server(conn->ssl))
+        return false;
+    (void)begin_call(conn);
+    (void)SSL_do_handshake(conn->ssl);
+    ERR_clear_error();
+    SSL_get0_alpn_selected(conn->ssl, &name, &size);
+    return size == strlen(OTHER_STORE) && memcmp(name, OTHER_STORE, size) == 0;
 }

@@ -91,4 +91,18 @@ void hf_tls_conn_end(struct hf_tls_conn *conn);
  */
 enum hf_err hf_tls_conn_peer(struct hf_tls_conn *conn, struct hf_peer *peer);
 
+/*
+ * Arbiters have no credentials for each other, so they compare their stores in
+ * the handshake: one offers the ids as protocols (ALPN), and the other selects.
+ * Neither side is authenticated, so the result may only be reported.
+ */
+
+/* Set the ids of our stores, which are like `stores` of struct hf_health. */
+void hf_tls_set_stores(struct hf_tls *tls, const char *ids);
+/* Like hf_tls_conn_new, but as the client on a connected socket. */
+struct hf_tls_conn *hf_tls_offer_stores(struct hf_tls *tls, int fd);
+/* Has the server answered by now that it has none of them? `conn` may be NULL.
+ */
+bool hf_tls_has_other_store(struct hf_tls_conn *conn);
+
 #endif

@@ -45,6 +45,10 @@ struct hf_check {
     char text[2 * HF_ERROR_TEXT_MAX + 2]; /* `found` and `remedy` in one line */
 };
 
+#define HF_OTHER_STORE_ADVICE                                                  \
+    "two jobs can hold one key: stop the arbiter with the wrong store, and "   \
+    "correct its settings"
+
 /* A machine that runs an arbiter, a member of etcd, or both. */
 struct hf_server_health {
     char name[HF_SERVER_NAME_SIZE];

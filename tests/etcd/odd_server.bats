@@ -58,6 +58,19 @@ job_ends_well() {
     lacks answer foreign
 }
 
+@test "the arbiters themselves notice one that has another store, and its repair" {
+    is_store() { at "$1" ask GET /metrics | grep -Fx "holdfast_check{check=\"store\"} $2"; }
+    fleet_start a b
+    echo "arbiters: [127.0.0.1:${port_of[a]}, 127.0.0.1:${port_of[b]}]" >both.yaml
+    reinstall b --config=both.yaml
+    reinstall a --config=both.yaml --store="sqlite:$D/a.state/lock.db"
+    for name in a b; do within 30 is_store $name 2; done
+    at b ask GET /health | grep "${port_of[a]} serves another store"
+    reinstall a --config=both.yaml
+    within 30 is_store b 0
+    for _ in {1..12}; do is_store a 0 && is_store b 0 && sleep 0.5 || return; done
+}
+
 @test "L41: a member that comes back as a cluster of its own seals nothing" {
     local data peer first
     etcd_cluster c 3 --unsafe-no-fsync

@@ -278,12 +278,10 @@ static void check_stores(struct doctor *doctor)
         }
         is_same = !find_missing(first, stores).text[0] ||
                   !find_missing(stores, first).text[0];
-        report_check(
-            doctor, is_same ? OK : FAILURE, "store", where,
-            "two jobs can hold one key: stop the arbiter with the wrong store, "
-            "and correct its settings",
-            "%s %s", is_same ? "the same store as" : "another store than",
-            first_address);
+        report_check(doctor, is_same ? OK : FAILURE, "store", where,
+                     HF_OTHER_STORE_ADVICE, "%s %s",
+                     is_same ? "the same store as" : "another store than",
+                     first_address);
     }
     if (first)
         check_empty_stores(doctor, first_address);
