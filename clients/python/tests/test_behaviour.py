@@ -2,16 +2,44 @@
 """What a program sees of its locks. Each test runs on the fake and on a real arbiter."""
 
 import asyncio
+import functools
 import os
 import threading
 import time
 import unittest
+from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager, contextmanager
 
 from fixtures import KEY, PATIENCE, RealArbiter, until
 
 import holdfast
 from holdfast.testing import FakeArbiter
+
+
+def deferring_functions(body: Callable[[], object]) -> dict[str, Callable[[], object]]:
+    """Returns functions that look ordinary, but whose call only prepares a call of `body`."""
+
+    class Job:
+        async def __call__(self) -> None:
+            body()
+
+        def generator(self) -> Iterator[object]:
+            yield body()
+
+        async def async_generator(self) -> AsyncIterator[object]:
+            yield body()
+
+    job = Job()
+    return {
+        "callable object": job,
+        "partial": functools.partial(job),
+        "wrapped coroutine": lambda: job(),
+        "wrapped generator": lambda: job.generator(),
+        "wrapped async generator": lambda: job.async_generator(),
+        "context manager": contextmanager(job.generator),
+        "async context manager": asynccontextmanager(job.async_generator),
+    }
 
 
 class OnFake(unittest.IsolatedAsyncioTestCase):
@@ -55,6 +83,31 @@ class OnFake(unittest.IsolatedAsyncioTestCase):
     def test_decorator_refuses_a_function_that_would_run_after_the_release(self) -> None:
         self.assertRaises(TypeError, self.client.lock(KEY), asyncio.sleep)
         self.assertRaises(TypeError, self.client.lock(KEY), lambda: (yield))
+
+    async def test_decorator_refuses_a_call_that_only_prepares_its_work(self) -> None:
+        async def forward(function: Callable[[], object]) -> object:
+            return function()
+
+        for name, function in deferring_functions(self.fail).items():
+            with self.subTest(name):
+                self.assertRaises(TypeError, self.client.lock(KEY)(function))
+                with self.assertRaises(TypeError):
+                    await self.locks.lock(KEY)(forward)(function)
+                self.assertEqual(self.client.holders(KEY), [])
+
+    async def test_decorator_cancels_a_task_that_would_run_after_the_release(self) -> None:
+        task = asyncio.create_task(asyncio.sleep(0))
+        self.assertRaises(TypeError, self.client.lock(KEY)(lambda: task))
+        await asyncio.wait([task])
+        self.assertTrue(task.cancelled())
+
+    def test_decorator_accepts_a_wrapper_that_does_the_work_itself(self) -> None:
+        def holders() -> Iterator[holdfast.Holder]:
+            yield from self.client.holders(KEY)
+
+        wrapper = functools.wraps(holders)(lambda: list(holders()))
+        self.assertEqual(len(self.client.lock(KEY)(wrapper)()), 1)
+        self.client.lock(KEY)(open)(os.devnull).close()
 
     def test_end_of_a_block_does_not_release_the_next_thread(self) -> None:
         with ThreadPoolExecutor() as pool:

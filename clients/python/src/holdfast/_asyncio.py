@@ -20,6 +20,7 @@ from ._base import (
     LockOptions,
     ask_for_holders,
     lost_if_closed,
+    refuse_deferred,
 )
 from ._endpoint import Members
 from ._errors import Busy, Closed, Holder, HoldfastError, LockLost, Unavailable
@@ -133,7 +134,7 @@ class AsyncLock(BaseLock):
         @functools.wraps(function)
         async def locked(*arguments: P.args, **keywords: P.kwargs) -> T:
             async with self:
-                return await function(*arguments, **keywords)
+                return refuse_deferred(function, await function(*arguments, **keywords))
 
         return locked
 

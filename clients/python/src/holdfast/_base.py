@@ -2,12 +2,13 @@
 """What the blocking lock and the asyncio lock have in common."""
 
 import asyncio
+import inspect
 import math
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator
+from contextlib import AsyncContextDecorator, ContextDecorator, contextmanager
 from dataclasses import replace
-from typing import Any, TypedDict
+from typing import Any, TypedDict, TypeVar
 
 from ._acquire import Leases, Wanted, complete_key, hold_records, holder_of
 from ._errors import Closed, ConfigError, Denied, Holder, Invalid, LockLost
@@ -16,6 +17,8 @@ from ._period import parse_period
 from ._runtime import Runtime
 from ._sync import PerProcess, Result
 from ._use import Turns, Use, exited
+
+T = TypeVar("T")
 
 ELECTION_PAUSE = 1.0  # seconds before `lead` asks again; prevents a busy loop
 ERRORS_THAT_LAST = (ConfigError, Denied, Invalid)
@@ -82,6 +85,26 @@ def lost_if_closed() -> Iterator[None]:
         yield
     except Closed:
         raise LockLost("the client is closed") from None
+
+
+def refuse_deferred(function: object, result: T) -> T:
+    """Returns the result of a decorated function, or raises TypeError if that is work still to do.
+
+    Only the result shows this, because a wrapper around a coroutine or a generator looks the same
+    whether it runs them or returns them. contextlib's context managers are ContextDecorators.
+    """
+    if isinstance(result, Coroutine | Generator):
+        result.close()
+    elif asyncio.isfuture(result):
+        result.cancel()
+    elif not (
+        inspect.isawaitable(result)
+        or isinstance(result, AsyncGenerator | ContextDecorator | AsyncContextDecorator)
+    ):
+        return result
+    raise TypeError(
+        f"the body of {function!r} would run after the release; take the lock inside it"
+    )
 
 
 class BaseSession:

@@ -20,6 +20,7 @@ from ._base import (
     LockOptions,
     ask_for_holders,
     lost_if_closed,
+    refuse_deferred,
 )
 from ._errors import Busy, Closed, Holder, HoldfastError, Unavailable
 from ._lease import Signals
@@ -122,7 +123,7 @@ class Lock(BaseLock):
         @functools.wraps(function)
         def locked(*arguments: P.args, **keywords: P.kwargs) -> T:
             with self:
-                return function(*arguments, **keywords)
+                return refuse_deferred(function, function(*arguments, **keywords))
 
         return locked
 
