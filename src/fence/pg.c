@@ -137,6 +137,11 @@ static enum hf_err report_failure(struct hf_pg *pg, const PGresult *result,
                             text);
     if (strncmp(text, ours, strlen(ours)) == 0) {
         text += strlen(ours);
+        if (error_for_sqlstate(state) == HF_ERR_STALE)
+            return hf_error_set(error, HF_ERR_STALE,
+                                "%s (%s If every run is refused, see lockfence "
+                                "pg status KEY.)",
+                                text, hint);
         return hf_error_set(error, error_for_sqlstate(state), "%s%s%s%s", text,
                             hint[0] ? " (" : "", hint, hint[0] ? ")" : "");
     }

@@ -471,6 +471,24 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     [ "$(sql -c "SELECT token > 281474976710656 FROM holdfast.mark WHERE key = 't/n/two'")" = t ]
 }
 
+@test "a database that was copied from an older lock store is writable after the steps that the errors name" {
+    local cure
+    job() {
+        env -u LOCK_TOKEN -u LOCK_KEY -u LOCK_SESSION lockrun --key=t/n/k -- lockfence pg "$@"
+    }
+    export HOLDFAST_STORE=sqlite:$T/store
+    # This mark is from the epoch 7, so one advance of the epoch would not be enough.
+    sql -c "SELECT holdfast.guard('t/n/k', $((7 << 48 | 5)))"
+    expect 80 job write -c 'SELECT 1'
+    contains 'lockfence pg status'
+    expect 80 job run -- true
+    contains 'lockfence pg status'
+    expect 84 lockfence pg status t/n/k
+    cure=$(grep -o 'lockctl epoch advance.*' <<<"$output")
+    $cure --yes --now
+    expect 0 job run -- psql -qc "INSERT INTO t VALUES (1, 'a')"
+}
+
 # ---- poolers -----------------------------------------------------------------------
 
 @test "through a pooler, the token applies to one transaction only" {

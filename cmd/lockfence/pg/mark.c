@@ -87,8 +87,10 @@ static enum hf_err compare_with_store(const struct key_status *answer,
             "the mark of %s (%" PRIu64
             ") is higher than every token that this lock store has issued "
             "(%" PRIu64 "), so it refuses all new holders: is this the right "
-            "store, or was it restored from a backup?",
-            key, mark, answer->issued);
+            "store? If it was restored, or the database is a copy that no job "
+            "of another store writes to, run lockctl epoch advance --above=%u "
+            "--reason=mark",
+            key, mark, answer->issued, hf_token_epoch(mark));
     if (answer->is_held && mark > answer->token)
         return hf_error_set(
             error, HF_ERR_UNFENCED,
