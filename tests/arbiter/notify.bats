@@ -29,7 +29,18 @@ teardown() {
 }
 
 is_elected() { lockctl ls | grep "$LOCK"; }
-set_class() { echo "$2" >"classes/$1.yaml" && lockctl policy apply; }
+set_class() { declared "$2" >"classes/$1.yaml" && lockctl policy apply; }
+
+@test "the guide's steps for the chat work after the numbered steps of arbiter(8)" {
+    sed -n '/^.Ss Five hosts/,/^.El/s/^.Dl store:/store:/p' "$HF_SRC/man/arbiter.8" |
+        sed "s,/run/holdfast-arbiter,$D," >holdfast.yaml
+    : >arbiter.yaml
+    recipe docs/cron.md 'notify --test' |
+        sed "s,/etc/holdfast,$D,; s,grp holdfast-arbiter,grp $(id -g),
+            s,https://[^']*,http://127.0.0.1:$port/new," >steps
+    sh -e steps
+    told 'this is a test'
+}
 
 @test "a failure is told with its host, cause and output, and then its end" {
     set_class default 'keep_output: true'

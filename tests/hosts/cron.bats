@@ -22,8 +22,8 @@ has_one_mail() { within 60 has_mail "$@" && [ "$(mail_of "$1" | grep -c '^Subjec
     for name in $hosts; do on $name 'dpkg -i packages/holdfast_*.deb'; done
     { echo 'cat >/etc/holdfast/arbiter.yaml <<END'; recipe arbiter.8 'listen:'; echo END; } | at_arbiter
     recipe arbiter.8 'systemctl enable' | at_arbiter
-    recipe arbiter.8 'for host in' | at_arbiter
     recipe arbiter.8 'store: unix:' | on locks 'cat >/etc/holdfast/holdfast.yaml'
+    recipe arbiter.8 'for host in' | at_arbiter
 }
 
 # The hosts start their lines 0, 5 and 10 s late. Three more lines run only once, and their
