@@ -99,6 +99,10 @@ static int check_settings(const struct arbiter_options *options)
     hf_sys_init_real(&sys);
     hf_classes_init(&classes, &sys, options->classes);
     first = hf_classes_read_all(&classes, &findings, &error);
+    if (classes.omission.code) {
+        (void)hf_buf_printf(&findings, "%s\n", classes.omission.text);
+        first = classes.omission.code;
+    }
     hf_classes_clear(&classes);
     err = arbiter_store_check_unchanged(options, &error);
     if (!err)

@@ -156,6 +156,7 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
         bool has_members = arbiter_members(settings.persons, settings.readers,
                                            &members, &member_count);
 
+        to->omission = classes.omission;
         to->omits_persons = !settings.persons;
         to->omits_readers = !settings.readers;
         to->omits_notify = !settings.webhook;

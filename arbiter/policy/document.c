@@ -166,7 +166,7 @@ static bool compare_class(const struct hf_class *before,
     bool is_complete =
         before ||
         (add_change(to, "class", after->name, "", "absent", "present") &&
-         !hf_class_parse(after->name, "", "{}", 2, &plain, &error));
+         !hf_class_parse(after->name, "", "{}", 2, &plain, NULL, &error));
 
     for (const struct hf_class_field *field = hf_class_fields;
          is_complete && field->path; field++) {
@@ -179,13 +179,6 @@ static bool compare_class(const struct hf_class *before,
             !hf_class_field_print(field, after, &new) &&
             add_change(to, "class", after->name, field->path, old.data,
                        new.data);
-        if (is_complete && before && strcmp(old.data, new.data) == 0)
-            is_complete = add_change(
-                to, "class", after->name, field->path,
-                hf_class_field_is_stated(field, before) ? old.data
-                                                        : "(not stated)",
-                hf_class_field_is_stated(field, after) ? new.data
-                                                       : "(not stated)");
         hf_buf_clear(&old);
         hf_buf_clear(&new);
     }

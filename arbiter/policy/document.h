@@ -43,6 +43,8 @@ struct policy_document {
     bool omits_notify;
     bool omits_audit;
     bool omits_archive;
+    /* The first omission in its class files (api/class.h). Not saved. */
+    struct hf_error omission;
     struct hf_audit_sinks sinks;
     /* The setting "notify", or "". It is a secret. */
     char webhook[HF_WEBHOOK_SIZE];

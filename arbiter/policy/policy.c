@@ -61,6 +61,7 @@ struct policy {
      * POLICY_APPLY request; see policy_reload. */
     struct hf_request reload;
     bool wants_reload;
+    bool is_reload_of_start; /* The last reload was that of the start. */
     struct notifier_report notifier;
     struct copier_report audit;
     struct copier_report archive;
@@ -337,10 +338,11 @@ static void keep_webhook(const struct policy_document *current,
 /*
  * Read the files, build the next version of the policy from them in `next`, and
  * list its differences from the current policy in `out`. The caller frees
- * out->items and clears `next`.
+ * out->items and clears `next`. Only the start accepts an omission in a class
+ * file, so that an upgrade does not stop the jobs of that class.
  */
 static enum hf_err prepare_next(struct policy *policy, const char *by,
-                                struct policy_document *next,
+                                bool is_start, struct policy_document *next,
                                 struct hf_policy_out *out,
                                 struct hf_error *error)
 {
@@ -352,6 +354,13 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
 
     if (read_files(policy, next, error))
         return error->code;
+    if (next->omission.code && !is_start) {
+        *error = next->omission;
+        return error->code;
+    }
+    if (next->omission.code)
+        context_log(policy->context, ARBITER_WARNING, "%s",
+                    next->omission.text);
     if (current->version && policy->context->is_on_etcd &&
         policy_document_check_complete(current, next, error))
         return error->code;
@@ -426,13 +435,16 @@ static enum hf_err check_files_are_current(struct policy *policy,
     return HF_ERR_OK;
 }
 
-enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
+static enum hf_err reload(struct policy *policy, bool is_start,
+                          struct hf_error *error)
 {
     struct policy_document next = {0};
     struct hf_policy_out out = {0};
-    enum hf_err err = prepare_next(policy, "arbiter", &next, &out, error);
+    enum hf_err err =
+        prepare_next(policy, "arbiter", is_start, &next, &out, error);
 
     if (!err && out.count) {
+        policy->is_reload_of_start = is_start;
         policy->wants_reload =
             policy->current.version &&
             announcement_needs_check(&policy->current, &next);
@@ -443,6 +455,11 @@ enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
     policy_document_clear(&next);
     free(out.items);
     return err;
+}
+
+enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
+{
+    return reload(policy, false, error);
 }
 
 static enum hf_err set_up(struct policy *policy,
@@ -457,7 +474,7 @@ static enum hf_err set_up(struct policy *policy,
     policy->has_stale_files = current->has_stale_files;
     current->has_stale_files = false;
     if (!err && !policy->context->is_on_etcd)
-        err = policy_reload(policy, error);
+        err = reload(policy, true, error);
     /* Start with the saved policy if the files have an error. Otherwise a typo
      * in a file would keep the arbiter from restarting, and all jobs would lose
      * their locks. */
@@ -852,8 +869,10 @@ static enum hf_err decide_after_read(struct policy *policy,
     policy_document_clear(&policy->next);
     if (applies || (request && request->kind == HF_REQUEST_EPOCH_ADVANCE &&
                     !document->version))
-        err = prepare_next(policy, request->caller.identity, &policy->next,
-                           &out, error);
+        err = prepare_next(policy, request->caller.identity,
+                           request == &policy->reload &&
+                               policy->is_reload_of_start,
+                           &policy->next, &out, error);
     if (out.count)
         document = &policy->next;
     else

@@ -53,8 +53,8 @@ void policy_close(struct policy *policy);
  * arbiter with its own SQLite database. If the files change how a class derives
  * the lock key of a job, they are put into force only by the next round. If
  * that class then has locks, the round keeps the old classes and logs an error.
- * The errors are those of the platform's read_policy_files, and leave the
- * policy unchanged.
+ * The errors are those of the platform's read_policy_files, and CONFIG for an
+ * omission in a class file. They leave the policy unchanged.
  */
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error);
 /* Advance the current round, or begin a round if one is due. Call this in every

@@ -148,7 +148,16 @@ static void print_field(const struct hf_class_field *field, const char *value,
         print_text(value, to);
 }
 
-/* Print the fields in which `class` differs from `plain`. */
+static bool must_be_stated(const struct hf_class_field *field,
+                           const struct hf_class *class)
+{
+    return !hf_class_built_in(class->name) &&
+           (field->offset == offsetof(struct hf_class, fenced) ||
+            field->offset == offsetof(struct hf_class, fails_open));
+}
+
+/* Print the fields in which `class` differs from `plain`, and those that its
+ * file must state. */
 static void print_class(const struct hf_class *class,
                         const struct hf_class *plain, struct hf_buf *to)
 {
@@ -163,7 +172,7 @@ static void print_class(const struct hf_class *class,
             hf_class_field_print(field, plain, &usual)) {
             to->failed = HF_ERR_NOMEM;
         } else if (strcmp(value.data, usual.data) != 0 ||
-                   hf_class_field_is_stated(field, class) ||
+                   must_be_stated(field, class) ||
                    (field->kind == HF_CLASS_FIELD_TEXT &&
                     ((const char *)class)[field->offset])) {
             if (!*previous)
@@ -174,8 +183,6 @@ static void print_class(const struct hf_class *class,
         hf_buf_clear(&value);
         hf_buf_clear(&usual);
     }
-    if (!*previous && !hf_class_built_in(class->name))
-        (void)hf_buf_printf(to, "  \"%s\": |\n    {}\n", class->name);
 }
 
 /* ---- the whole ----------------------------------------------------------- */
@@ -223,8 +230,8 @@ enum hf_err policy_files_print(const struct arbiter_options *options,
     for (size_t i = 0; !err && i < policy.class_count; i++) {
         struct hf_class plain;
 
-        err =
-            hf_class_parse(policy.classes[i].name, "", "{}", 2, &plain, error);
+        err = hf_class_parse(policy.classes[i].name, "", "{}", 2, &plain, NULL,
+                             error);
         if (!err)
             print_class(&policy.classes[i], &plain, classes);
     }

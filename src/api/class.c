@@ -101,14 +101,6 @@ uint32_t hf_class_digest(const struct hf_class *class)
                                                                     << 31;
 }
 
-const char *hf_class_unstated(const struct hf_class *class)
-{
-    if (class->states_enforcement)
-        return class->states_quorum_loss ? NULL : "quorum_loss";
-    return class->states_quorum_loss ? "enforcement"
-                                     : "enforcement and quorum_loss";
-}
-
 bool hf_class_has_quota(const struct hf_class *class)
 {
     return class->quota[HF_QUOTA_HOLDS] || class->quota[HF_QUOTA_WAITERS] ||

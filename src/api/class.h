@@ -78,9 +78,6 @@ struct hf_class {
     bool fleet;
     /* "quorum_loss: open": jobs run without a lock if no arbiter answers. */
     bool fails_open;
-    /* The class has a file that states these fields. That changes no rule. */
-    bool states_enforcement;
-    bool states_quorum_loss;
     /* "purpose: correctness": two holders at once would do damage. */
     bool correctness;
     /* A class has a waiver if and only if `correctness` is true and `fenced` is
@@ -170,10 +167,6 @@ static inline bool hf_class_is_risk(const struct hf_class *class)
     return class->correctness && !class->fenced;
 }
 
-/* Return the names of the fields that every class file should state, and that
- * this one does not, as a static text. Returns NULL if there are none. */
-const char *hf_class_unstated(const struct hf_class *class);
-
 /*
  * Check a class name: 1 to 64 characters of [a-z0-9-], starting with a letter.
  * That makes it safe as a file name. Errors: USAGE.
@@ -187,6 +180,9 @@ struct hf_class_reading {
     /* Why the file's owner or permissions are not trusted. The code is OK if
      * they are trusted. */
     struct hf_error distrust;
+    /* Which of enforcement and quorum_loss the file should state, but omits.
+     * The code is OK if it omits neither. */
+    struct hf_error omission;
 };
 
 #endif

@@ -73,11 +73,9 @@ extern const struct hf_field hf_wire_problem_fields[];
         HF_CLASS_MEMBER("keep_output", keep_output, BOOL),                     \
         HF_CLASS_MEMBER("entity", entity, BOOL),                               \
         HF_CLASS_MEMBER("shared", shared, BOOL),                               \
-        HF_FIELD_WITH_PRESENCE(struct hf_class, fenced, BOOL,                  \
-                               states_enforcement),                            \
+        HF_CLASS_MEMBER("fenced", fenced, BOOL),                               \
         HF_CLASS_MEMBER("fleet", fleet, BOOL),                                 \
-        HF_FIELD_WITH_PRESENCE(struct hf_class, fails_open, BOOL,              \
-                               states_quorum_loss),                            \
+        HF_CLASS_MEMBER("fails_open", fails_open, BOOL),                       \
         HF_CLASS_MEMBER("correctness", correctness, BOOL),                     \
         HF_CLASS_MEMBER("waiver_owner", waiver.owner, TEXT),                   \
         HF_CLASS_MEMBER("waiver_expires", waiver.expires, TEXT),               \

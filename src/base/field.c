@@ -205,14 +205,11 @@ static enum hf_err add_members(const struct hf_field *fields,
 {
     for (const struct hf_field *field = fields; field->name; field++) {
         const uint8_t *at = (const uint8_t *)record + field->offset;
-        bool is_present = field->need == HF_FIELD_ALWAYS ||
-                          (field->need == HF_FIELD_TRACKED &&
-                           ((const uint8_t *)record)[field->presence_offset]);
         enum hf_err err;
 
         /* Skip an optional member that is zero. For a text only the first byte
          * counts, since anything may follow its NUL. */
-        if (!is_present &&
+        if (field->need == HF_FIELD_OPTIONAL &&
             hf_is_zero(at, field->kind == HF_FIELD_TEXT ? 1 : field->size))
             continue;
         hf_assert(hf_field_is_sound(field));

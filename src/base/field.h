@@ -38,10 +38,6 @@ enum hf_field_need {
     /* Not written if it is zero or empty. Decoding sets it to zero if it is
      * missing. */
     HF_FIELD_OPTIONAL,
-    /* Like OPTIONAL, but the bool at `presence_offset` says whether the member
-     * is present. So a zero that was given differs from one that was left out.
-     */
-    HF_FIELD_TRACKED,
 };
 
 struct hf_field {
@@ -60,7 +56,6 @@ struct hf_field {
     const struct hf_field *of;
     size_t item_size; /* for a STRING: the most bytes, with the NUL */
     size_t count_offset;
-    size_t presence_offset; /* see HF_FIELD_TRACKED */
 };
 
 /*
@@ -82,12 +77,6 @@ struct hf_field {
         .name = name_, .kind = HF_FIELD_ENUM, .need = HF_FIELD_##need_,        \
         .offset = offsetof(type, member), .size = sizeof(((type *)0)->member), \
         .names = names_                                                        \
-    }
-#define HF_FIELD_WITH_PRESENCE(type, member, kind_, presence)                  \
-    {                                                                          \
-        .name = #member, .kind = HF_FIELD_##kind_, .need = HF_FIELD_TRACKED,   \
-        .offset = offsetof(type, member), .size = sizeof(((type *)0)->member), \
-        .presence_offset = offsetof(type, presence)                            \
     }
 #define HF_FIELD_STRING_AS(name_, type, member, need_, room)                   \
     {                                                                          \

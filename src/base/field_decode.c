@@ -195,8 +195,6 @@ static void zero(const struct hf_field *fields, uint8_t *record)
         memset(record + field->offset, 0, field->size);
         if (field->kind == HF_FIELD_LIST)
             memset(record + field->count_offset, 0, sizeof(size_t));
-        if (field->need == HF_FIELD_TRACKED)
-            record[field->presence_offset] = false;
     }
 }
 
@@ -232,8 +230,6 @@ static enum hf_err read_object(const struct hf_field *fields, json_t *root,
         if (!field->name)
             return hf_error_set(error, HF_ERR_USAGE,
                                 "\"%.64s\": no such member", name);
-        if (field->need == HF_FIELD_TRACKED)
-            record[field->presence_offset] = true;
         hf_assert(hf_field_is_sound(field));
         err = read_member(field, value, record + field->offset, error);
         if (err)

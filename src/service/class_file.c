@@ -543,9 +543,28 @@ static enum hf_err read_all(struct reader *reader)
     return err;
 }
 
+static void note_omission(const struct reader *reader, const char *file,
+                          struct hf_error *omission)
+{
+    const char *names = "enforcement and quorum_loss";
+    bool has_enforcement = reader->set_by[index_of("enforcement")];
+    bool has_quorum_loss = reader->set_by[index_of("quorum_loss")];
+
+    if (has_enforcement && has_quorum_loss)
+        return;
+    if (has_enforcement || has_quorum_loss)
+        names = has_enforcement ? "quorum_loss" : "enforcement";
+    (void)hf_error_set(
+        omission, HF_ERR_CONFIG,
+        "%s:1:1: state %s; the defaults are \"enforcement: "
+        "advisory\" and \"quorum_loss: closed\" (holdfast-class(5))",
+        file, names);
+}
+
 enum hf_err hf_class_parse(const char *name, const char *file,
                            const char *bytes, size_t size,
-                           struct hf_class *class, struct hf_error *error)
+                           struct hf_class *class, struct hf_error *omission,
+                           struct hf_error *error)
 {
     const struct hf_class *built_in = hf_class_built_in(name);
     struct reader reader = {.error = error};
@@ -566,8 +585,8 @@ enum hf_err hf_class_parse(const char *name, const char *file,
     if (err)
         return err;
     err = read_all(&reader);
-    reader.class.states_enforcement = reader.set_by[index_of("enforcement")];
-    reader.class.states_quorum_loss = reader.set_by[index_of("quorum_loss")];
+    if (!err && !built_in && omission)
+        note_omission(&reader, file, omission);
     if (!err && reader.class.fenced && reader.class.fails_open)
         err = hf_yaml_error(
             &reader.yaml, hf_yaml_find(reader.yaml.root, "quorum_loss")->mark,
@@ -577,15 +596,6 @@ enum hf_err hf_class_parse(const char *name, const char *file,
     if (!err)
         *class = reader.class;
     return err;
-}
-
-bool hf_class_field_is_stated(const struct hf_class_field *field,
-                              const struct hf_class *class)
-{
-    if (field->offset == offsetof(struct hf_class, fenced))
-        return class->states_enforcement;
-    return field->offset == offsetof(struct hf_class, fails_open) &&
-           class->states_quorum_loss;
 }
 
 enum hf_err hf_class_field_print(const struct hf_class_field *field,

@@ -52,12 +52,16 @@ extern const struct hf_class_field hf_class_fields[];
 
 /*
  * Parse the class `name` from `size` bytes. `file` is used only in messages.
+ * If the class is not built in, and the file does not state both enforcement
+ * and quorum_loss, their defaults apply and *omission is set to CONFIG.
+ * `omission` may be NULL.
  * Errors: USAGE (bad name), CONFIG ("FILE:LINE:COLUMN: ..."), NOMEM; *class is
  * then unchanged.
  */
 enum hf_err hf_class_parse(const char *name, const char *file,
                            const char *bytes, size_t size,
-                           struct hf_class *class, struct hf_error *error);
+                           struct hf_class *class, struct hf_error *omission,
+                           struct hf_error *error);
 
 /*
  * Append the class's value of a field as a class file would have it, or "none"
@@ -66,10 +70,5 @@ enum hf_err hf_class_parse(const char *name, const char *file,
 enum hf_err hf_class_field_print(const struct hf_class_field *field,
                                  const struct hf_class *class,
                                  struct hf_buf *to);
-
-/* Return whether the field is enforcement or quorum_loss, and the file of the
- * class states it. A class does not record that for other fields. */
-bool hf_class_field_is_stated(const struct hf_class_field *field,
-                              const struct hf_class *class);
 
 #endif

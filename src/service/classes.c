@@ -64,7 +64,8 @@ static enum hf_err cannot_read(struct hf_error *error, int result,
  * file may have, so that the parser notices a file that is too long.
  */
 static enum hf_err read_and_parse(struct hf_sys *sys, int fd, const char *path,
-                                  const char *name, struct hf_class *class,
+                                  const char *name,
+                                  struct hf_class_reading *reading,
                                   struct hf_error *error)
 {
     size_t room = HF_YAML_BYTES_MAX + 1;
@@ -79,7 +80,8 @@ static enum hf_err read_and_parse(struct hf_sys *sys, int fd, const char *path,
     if (size < 0)
         err = cannot_read(error, (int)size, path);
     else
-        err = hf_class_parse(name, path, bytes, (size_t)size, class, error);
+        err = hf_class_parse(name, path, bytes, (size_t)size, &reading->class,
+                             &reading->omission, error);
     free(bytes);
     return err;
 }
@@ -181,7 +183,7 @@ static enum hf_err read_file(struct hf_sys *sys, const char *folder,
             *error = reading->distrust;
         return reading->distrust.code;
     }
-    return read_and_parse(sys, fd, path, name, &reading->class, error);
+    return read_and_parse(sys, fd, path, name, reading, error);
 }
 
 /*
@@ -265,6 +267,7 @@ void hf_classes_clear(struct hf_classes *classes)
             free((void *)(uintptr_t)classes->list[i]);
     }
     classes->known.count = 0;
+    classes->omission.code = HF_ERR_OK;
 }
 
 /*
@@ -323,10 +326,19 @@ enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
     if (!class)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for a class");
     classes->list[classes->known.count++] = class;
+    if (!classes->omission.code)
+        classes->omission = reading.omission;
     return HF_ERR_OK;
 }
 
 /* ---- reading the whole directory ---------------------------------------- */
+
+static bool has_ending(const char *file, const char *ending)
+{
+    const char *dot = strrchr(file, '.');
+
+    return dot && strcmp(dot, ending) == 0;
+}
 
 /*
  * If `file` ends in ".yaml", copy the name before that to `name` and return
@@ -334,11 +346,11 @@ enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
  */
 static bool is_class_file(const char *file, char name[HF_CLASS_NAME_SIZE])
 {
-    const char *dot = strrchr(file, '.');
-    size_t size = dot ? (size_t)(dot - file) : 0;
+    size_t size;
 
-    if (!dot || strcmp(dot, ".yaml") != 0)
+    if (!has_ending(file, ".yaml"))
         return false;
+    size = strlen(file) - strlen(".yaml");
     /* If the name is too long, return an empty name, which hf_class_check_name
      * then refuses. */
     if (size >= HF_CLASS_NAME_SIZE)
@@ -370,7 +382,7 @@ static enum hf_err read_folder(struct hf_classes *classes, DIR *folder,
         if (is_class_file(entry->d_name, name)) {
             if (!add(classes, name, &one))
                 continue;
-        } else if (strstr(entry->d_name, ".yml")) {
+        } else if (has_ending(entry->d_name, ".yml")) {
             (void)hf_error_set(&one, HF_ERR_CONFIG,
                                "%s/%s: only files that end in .yaml are read",
                                classes->folder, entry->d_name);
@@ -412,6 +424,7 @@ enum hf_err hf_classes_read_all(struct hf_classes *classes,
     }
     hf_classes_clear(classes);
     classes->known.count = fresh.known.count;
+    classes->omission = fresh.omission;
     memcpy(classes->list, fresh.list, sizeof(classes->list));
     return HF_ERR_OK;
 }

@@ -49,6 +49,8 @@ struct hf_classes {
     /* The classes read so far, in the form that the core takes. */
     struct hf_core_classes known;
     const struct hf_class *list[HF_CLASSES_MAX];
+    /* The first omission in their files; see struct hf_class_reading. */
+    struct hf_error omission;
 };
 
 /*

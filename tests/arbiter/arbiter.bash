@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Starts arbiters for tests, each on a Unix socket in a temporary folder, and ends them
 # by their pid. Sourced: `load arbiter`, or from elsewhere `load ../arbiter/arbiter`.
+. "$HF_SRC/tests/lib/class.bash"
 . "$HF_SRC/tests/lib/port.bash"
 . "$HF_SRC/tests/lib/period.bash"
 . "$HF_SRC/tests/lib/wait.bash"

@@ -5,14 +5,14 @@ load ../cli/lockrun
 
 setup() {
     HF_THROUGH_ARBITER=yes lockrun_setup
-    echo 'quorum_loss: open' | tee classes/open.yaml >classes/former.yaml
+    declared 'quorum_loss: open' | tee classes/open.yaml >classes/former.yaml
     reload_classes
 }
 teardown() { lockrun_teardown; }
 
 @test "during an outage only a class known to have quorum_loss: open runs, with a warning and no token" {
     for class in open former default; do "${L[@]}" --class=$class -- printenv LOCK_TOKEN; done
-    echo 'quorum_loss: closed' >classes/former.yaml
+    declared 'quorum_loss: closed' >classes/former.yaml
     reload_classes
     "${L[@]}" --class=former -- true
     cp -r rules public

@@ -220,7 +220,7 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
 }
 
 @test "a space in a certificate's name does not give its owner a second identity" {
-    echo 'allow: [unix:0]' >classes/root.yaml
+    declared 'allow: [unix:0]' >classes/root.yaml
     https_start
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout x.key \
         -subj '/CN=x unix:0' -addext basicConstraints=CA:FALSE -out x.pem \

@@ -7,7 +7,7 @@ load force
 setup() {
     arbiter_setup
     chmod 755 "$D"
-    echo 'keep_output: true' >"$D/classes/told.yaml"
+    declared 'keep_output: true' >"$D/classes/told.yaml"
     export HOLDFAST_STORE=unix:$socket
 }
 teardown() { arbiter_teardown; }
@@ -119,7 +119,7 @@ END
 @test "only the run that has failed records output, and only those who may see the key read it" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     other() { setpriv --reuid 65534 --regid 65534 --clear-groups curl -s --unix-socket "$socket" "${@:2}" "http://arbiter$1"; }
-    echo '{keep_output: true, reserves: [pay/*], allow: [unix:0]}' >"$D/classes/pay.yaml"
+    declared '{keep_output: true, reserves: [pay/*], allow: [unix:0]}' >"$D/classes/pay.yaml"
     arbiter_start
     run lockrun --class pay --key pay/k --output-on-failure -- sh -c 'echo secret; exit 1'
     ask GET /v1/outputs/pay/k | grep secret
@@ -133,7 +133,7 @@ END
 }
 
 @test "output is shown only while its class keeps it" {
-    echo "{keep_output: true, reserves: [pay/*], allow: [unix:$UID]}" >"$D/classes/pay.yaml"
+    declared "{keep_output: true, reserves: [pay/*], allow: [unix:$UID]}" >"$D/classes/pay.yaml"
     arbiter_start
     run lockrun --class pay --key pay/k --output-on-failure -- sh -c 'echo secret; exit 1'
     ask GET /v1/outputs/pay/k | grep secret

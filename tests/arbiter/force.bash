@@ -11,8 +11,8 @@ force_setup() {
     export HOLDFAST_STORE=unix:$socket
     echo 'persons: {alice: [unix:daemon, unix:bin], bob: [unix:games], carol: [unix:nobody]}' \
         >"$D/arbiter.yaml"
-    echo "$operators" >"$D/classes/advisory.yaml"
-    printf '%s\n' "$operators" 'enforcement: fenced' >"$D/classes/fenced.yaml"
+    declared "$operators" >"$D/classes/advisory.yaml"
+    declared "$operators" 'enforcement: fenced' >"$D/classes/fenced.yaml"
     key=team/prod/ledger
 }
 

@@ -97,7 +97,7 @@ teardown() {
     arbiter_stop
     echo 'persons: {ally: [unix:daemon], bob: [unix:games], a: [unix:bin], b: [unix:2]}' \
         >"$D/arbiter.yaml"
-    echo 'enforcement: fenced' >>"$D/classes/advisory.yaml"
+    sed -i 's/enforcement: advisory/enforcement: fenced/' "$D/classes/advisory.yaml"
     arbiter_start --config="$D/arbiter.yaml"
     exits 77 'another person' approves daemon
     exits 77 'which person' approves bin

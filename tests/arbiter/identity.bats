@@ -163,7 +163,7 @@ on_machine() {
 
 @test "records of jobs that did not start obey freeze, quota and limit" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
-    echo 'quota: {rate: 1}' >classes/slow.yaml
+    declared 'quota: {rate: 1}' >classes/slow.yaml
     hosts_start mallory
     lockctl freeze evil/ --until 1h --reason abuse
     api mallory not-started/evil/x/k -d '{"status":127}' | grep -F '"code":"frozen"'

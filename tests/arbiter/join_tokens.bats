@@ -115,7 +115,7 @@ job_ends_well() {
 @test "no token gets the name of a host, a person, an operator, a reader, a proxy or a server" {
     printf '%s\n' 'persons: {alice: [cert:Laptop]}' 'readers: [cert:prometheus]' \
         'proxies: [cert:envoy]' "arbiters: [localhost:$port, s2:7420]" >>arbiter.yaml
-    echo 'operators: [cert:ops-*]' >classes/ops.yaml
+    declared 'operators: [cert:ops-*]' >classes/ops.yaml
     serve
     line=$(token --uses=100)
     joins web1 "$line"
@@ -251,7 +251,7 @@ job_ends_well() {
     exits 77 taken joins thief "$(token)" --name=web1
     exits 77 'enrolled with another key' on other/web1 lockctl host renew
     exits 77 'not among the operators' on web1 lockctl host ls
-    echo 'operators: [cert:web1]' >classes/ops.yaml
+    declared 'operators: [cert:web1]' >classes/ops.yaml
     lockctl policy apply
     exits 0 web1 on web1 lockctl host ls
 }

@@ -5,8 +5,8 @@
 limits_setup() {
     arbiter_setup
     export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=$D/rules
-    echo 'quorum_loss: open' >"$D/classes/open.yaml"
-    echo '{quota: {holds: 5, waiters: 2}, quorum_loss: open}' >"$D/classes/few.yaml"
+    declared 'quorum_loss: open' >"$D/classes/open.yaml"
+    declared '{quota: {holds: 5, waiters: 2}, quorum_loss: open}' >"$D/classes/few.yaml"
 }
 
 has_metric() { ask GET /metrics | grep -xF "$1"; }

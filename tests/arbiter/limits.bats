@@ -89,9 +89,9 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 @test "only operators freeze, and strangers see neither freeze nor quota of reserved keys" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     chmod 755 "$D"
-    echo '{reserves: [pay/*, t/n/pay], allow: [unix:root], operators: [unix:daemon],
+    declared '{reserves: [pay/*, t/n/pay], allow: [unix:root], operators: [unix:daemon],
         quota: {holds: 9}}' >"$D/classes/pay.yaml"
-    echo 'reserves: [pay/tax/*]' >"$D/classes/tax.yaml"
+    declared 'reserves: [pay/tax/*]' >"$D/classes/tax.yaml"
     echo 'persons: {alice: [unix:daemon]}' >"$D/arbiter.yaml"
     arbiter_start --config="$D/arbiter.yaml"
     lockrun --class=pay --key=pay/eu/k -- lockrun --class=pay --key=t/n/pay -- true
@@ -110,7 +110,7 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 @test "an operator who fills the list of freezes leaves room for root" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     chmod 755 "$D"
-    echo '{reserves: [pay/*], operators: [unix:daemon]}' >"$D/classes/pay.yaml"
+    declared '{reserves: [pay/*], operators: [unix:daemon]}' >"$D/classes/pay.yaml"
     arbiter_start
     local n=100 long=$(printf %0200d 0)
     while as daemon lockctl freeze pay/$n/ --until=1h --reason="$long"; do ((++n < 999)); done
@@ -153,7 +153,7 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 }
 
 @test "a rate admits one second's worth at once, and more as time passes" {
-    echo 'quota: {rate: 3}' >"$D/classes/slow.yaml"
+    declared 'quota: {rate: 3}' >"$D/classes/slow.yaml"
     arbiter_start
     local began=$SECONDS granted
     granted=$(rush slow 't/n/[1-40]' "$socket")

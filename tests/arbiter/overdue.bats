@@ -60,7 +60,7 @@ END
 
 @test "a user who may not lock a key cannot see, forget or complete its expected job" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
-    printf 'allow: [unix:daemon]\nreserves: ["pay/*"]\n' >"$D/classes/pay.yaml"
+    declared 'allow: [unix:daemon]' 'reserves: ["pay/*"]' >"$D/classes/pay.yaml"
     arbiter_start
     as daemon lockrun --class pay --key pay/run --expect-every 1s -- true
     as daemon lockrun --expect-every 1h -- true
@@ -84,7 +84,7 @@ END
 
 @test "only an operator or the user who ran a job can silence its alarm, and that is recorded" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
-    echo 'operators: [unix:bin]' >"$D/classes/ops.yaml"
+    declared 'operators: [unix:bin]' >"$D/classes/ops.yaml"
     arbiter_start
     for key in t/n/a t/n/b t/n/c; do run as daemon lockrun --key $key --expect-every 1s -- false; done
     run as daemon lockrun --key t/n/once -- false

@@ -26,8 +26,8 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
 
 @test "the page lists problems first, and shows runs, a timeline, force requests and freezes" {
     force_setup
-    echo '{reserves: [pay/*], allow: [unix:0]}' >"$D/classes/pay.yaml"
-    echo 'keep_output: true' >"$D/classes/told.yaml"
+    declared '{reserves: [pay/*], allow: [unix:0]}' >"$D/classes/pay.yaml"
+    declared 'keep_output: true' >"$D/classes/told.yaml"
     http_start --config="$D/arbiter.yaml"
     answers 201 POST /v1/locks/shop/prod/migrate \
         '{"class":"advisory","ttl_ms":600000,"host":"<u>web1","program":"migrate.py","note":"<b>ask</b>"}'

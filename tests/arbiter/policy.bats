@@ -17,12 +17,12 @@ teardown() { arbiter_teardown; }
 serve() { tls_start --store="sqlite:$D/lock.db" --classes="$D/classes" --config="$D/arbiter.yaml"; }
 
 @test "apply shows the difference, and a bad file changes nothing" {
-    echo 'max_run: 1h' | tee classes/old.yaml >classes/pay.yaml
+    declared 'max_run: 1h' | tee classes/old.yaml >classes/pay.yaml
     arbiter_start --config=arbiter.yaml
     exits 0 'policy 1 is the same' lockctl policy apply
     rm classes/old.yaml
-    echo '{max_run: 2h, key: t/n/pay}' >classes/pay.yaml
-    echo 'reserves: [tax/*]' >classes/tax.yaml
+    declared '{max_run: 2h, key: t/n/pay}' >classes/pay.yaml
+    declared 'reserves: [tax/*]' >classes/tax.yaml
     echo 'persons: {alice: [unix:daemon]}' >arbiter.yaml
     exits 0 'policy 2 would have' lockctl policy apply --dry-run
     [[ $(xargs <<<"$output") == *'class old - present absent class pay max_run 1h 2h '* ]]
@@ -47,22 +47,76 @@ serve() { tls_start --store="sqlite:$D/lock.db" --classes="$D/classes" --config=
     exits 64 'only an arbiter has a policy' lockctl policy apply --store="$D/local/db"
 }
 
+@test "a new class without enforcement or quorum_loss is accepted only by a start, or without an arbiter" {
+    refused() {
+        exits 78 "$1" lockctl class lint --classes="$D/classes"
+        exits 78 "$1" arbiter --check --config=arbiter.yaml --classes="$D/classes"
+        exits 78 "$1" lockctl policy apply --dry-run
+        exits 78 "$1" lockctl policy apply --force
+        kill -HUP "$arbiter_pid"
+        within 10 logged "kept the old classes: $D/classes/$1"
+    }
+    arbiter_start
+    echo '{}' >classes/a.yaml
+    refused 'a.yaml:1:1: state enforcement and quorum_loss;'
+    echo 'quorum_loss: closed' >classes/a.yaml
+    refused 'a.yaml:1:1: state enforcement;'
+    echo 'enforcement: advisory' >classes/a.yaml
+    refused 'a.yaml:1:1: state quorum_loss;'
+    exits 78 'unknown class' lockrun --class=a -- true
+    HOLDFAST_CLASSES=$D/classes lockrun --store="$D/local.db" --class=a -- true
+    arbiter_stop
+    arbiter_start
+    logged 'a.yaml:1:1: state quorum_loss;'
+    lockrun --class=a -- true
+    # A change of the key comes into force in a later round.
+    echo 'key: t/n/new' >>classes/a.yaml
+    arbiter_stop
+    arbiter_start
+    within 30 eval 'lockctl class show a | grep t/n/new'
+}
+
+@test "lint and apply accept the same files" {
+    both() {
+        exits "$1" '' lockctl class lint --classes="$D/classes"
+        exits "$1" '' lockctl policy apply
+        rm -r classes/*
+    }
+    arbiter_start
+    echo 'keep_output: true' >classes/batch.yaml
+    both 0
+    for name in a.yaml a.yaml.bak a.yml.bak; do
+        declared {} >classes/$name
+        both 0
+    done
+    for name in a.yml A.yaml "$(printf a%064d 0).yaml"; do
+        declared {} >"classes/$name"
+        both 78
+    done
+    for change in 'chmod g+w' 'ln -sf nowhere'; do
+        declared {} >classes/a.yaml
+        $change classes/a.yaml
+        both 78
+    done
+}
+
 @test "class ls and class show print every rule of the applied policy, not of the files" {
-    fields() { lockctl class show --json "$@" | grep -o '"fields".*'; }
+    fields() { lockctl class show --json "$@" | grep -o '"class".*' | sed 's/"built_in":\w*//'; }
     cat >classes/all.yaml <<'END'
 {ttl: {min: 6s, default: 7s, max: 8s}, mode: exclusive, wait: {default: 1s, max: 2s},
  max_run: 3h, slots: 5, key: t/n/all, scope: fleet,
  allow: [cert:a], reserves: [t/*], operators: [cert:b], purpose: correctness,
  waiver: {owner: c, expires: 2099-01-01, why: d}, quorum_loss: open, tier: entity,
- quota: {holds: 6, waiters: 7, rate: 8}}
+ enforcement: advisory, quota: {holds: 6, waiters: 7, rate: 8}}
 END
-    echo '{enforcement: fenced, once_per: 4h}' >classes/fenced.yaml
+    declared '{enforcement: fenced, once_per: 4h}' >classes/fenced.yaml
     foreign_ca
     serve
     mv classes applied
     for class in all fenced batch; do
         [ "$(fields $class)" = "$(fields $class --classes=applied)" ]
     done
+    [[ $(ask GET /v1/classes) == *"{$(fields all | sed 's/,,.*//')}"* ]]
     lockctl class ls | grep -E '^all +7s .* policy$'
     exits 78 'unknown class' lockctl class show other
     [ "$(lockctl complete classes fen)" = fenced ]
@@ -76,7 +130,7 @@ END
 
 @test "L42: a class in use is removed neither by an apply nor by a restart" {
     local session
-    echo '{}' >classes/pay.yaml
+    declared '{}' >classes/pay.yaml
     arbiter_start
     session=$(answers 201 POST /v1/locks/t/n/k '{"class":"pay","ttl_ms":600000}' |
         sed 's/.*"session":"\([^"]*\)".*/\1/')
@@ -95,11 +149,11 @@ END
     local session
     foreign_ca
     certificate web1 web1
-    echo '{}' >classes/short.yaml
+    declared '{}' >classes/short.yaml
     serve
     session=$(gets 201 web1 /v1/locks/t/n/k -d '{"class":"short","ttl_ms":600000}' |
         sed 's/.*"session":"\([^"]*\)".*/\1/')
-    echo 'reserves: [t/*]' >classes/other.yaml
+    declared 'reserves: [t/*]' >classes/other.yaml
     echo 'readers: [cert:web1]' >arbiter.yaml
     lockctl policy apply
     gets 200 web1 "/v1/sessions/$session" -X PUT
@@ -112,7 +166,7 @@ END
 
 @test "a bad class file costs no job its lock, even if the arbiter has to start again" {
     local session
-    echo 'reserves: [pay/*]' >classes/pay.yaml
+    declared 'reserves: [pay/*]' >classes/pay.yaml
     arbiter_start
     session=$(answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}' |
         sed 's/.*"session":"\([^"]*\)".*/\1/')
@@ -132,7 +186,7 @@ END
 
 @test "the grace period after a loss of data covers a TTL that only an earlier policy allowed" {
     arbiter_start
-    echo 'ttl: {max: 2h}' >classes/long.yaml
+    declared 'ttl: {max: 2h}' >classes/long.yaml
     lockctl policy apply
     rm classes/long.yaml
     lockctl policy apply
@@ -144,7 +198,7 @@ END
 
 @test "the port for the page can change nothing, and the socket has no page" {
     http() { curl -sS -m 60 -o body -w '%{http_code}' "${@:2}" "http://localhost:$port$1"; }
-    echo "{reserves: [pay/*], allow: [unix:$UID]}" >classes/pay.yaml
+    declared "{reserves: [pay/*], allow: [unix:$UID]}" >classes/pay.yaml
     http_start
     answers 403 GET / | grep 'do not forward this socket'
     answers 201 POST /v1/locks/t/n/open '{"ttl_ms":600000}'

@@ -23,7 +23,7 @@ serve() {
 # and with any further LINEs. A waiver lets a class with "purpose: correctness" do without a
 # fence.
 waiver() {
-    printf '%s\n' 'purpose: correctness' "waiver: {owner: ops, expires: $2, why: '${3:-NFS}'}" \
+    declared 'purpose: correctness' "waiver: {owner: ops, expires: $2, why: '${3:-NFS}'}" \
         "${@:4}" >"$D/classes/$1.yaml"
 }
 # locks NAMESPACE CLASS: take 12 keys in NAMESPACE.
@@ -47,28 +47,8 @@ locks() { curl -fsS --unix-socket "$socket" "http://a/v1/locks/$1/[1-12]" -d "{\
     exits 78 'no directory' lockctl report risk --classes="$D/none"
 }
 
-@test "a class that does not state its safety fails lint and is reported, but its jobs run" {
-    echo 'enforcement: advisory' >"$D/classes/a.yaml"
-    echo 'keep_output: true' >"$D/classes/batch.yaml"
-    echo 'quorum_loss: closed' >"$D/classes/c.yaml"
-    cat "$D"/classes/[ac].yaml >"$D/classes/good.yaml"
-    exits 78 'a.yaml:1:1: state quorum_loss;' lockctl class lint a
-    exits 78 'state enforcement and quorum_loss;' lockctl class lint batch
-    exits 78 'state enforcement;' lockctl class lint c
-    lockctl class lint good default
-    for step in : serve; do
-        $step
-        exits 0 'The class a does not state quorum_loss.' lockctl report risk
-        reports 'sorted(undeclared) == ["a", "batch", "c"]' report risk
-        lockrun --class=a -- true
-    done
-    cp "$D"/classes/{good,a}.yaml
-    exits 0 '(not stated)' lockctl policy apply
-    reports 'sorted(undeclared) == ["batch", "c"]' report risk
-}
-
 @test "risk lists overdue waivers first, and their jobs still run" {
-    echo '{purpose: correctness, enforcement: fenced}' >"$D/classes/safe.yaml"
+    declared '{purpose: correctness, enforcement: fenced}' >"$D/classes/safe.yaml"
     exits 0 'No class has a waiver' lockctl report risk
     waiver a 2099-12-31
     exits 0 'days left' lockctl report risk
@@ -100,7 +80,7 @@ locks() { curl -fsS --unix-socket "$socket" "http://a/v1/locks/$1/[1-12]" -d "{\
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     chmod 755 "$D"
     waiver pay 2099-01-01 secret 'allow: [unix:root]' 'reserves: [secret/*]'
-    echo 'tier: entity' >"$D/classes/rows.yaml"
+    declared 'tier: entity' >"$D/classes/rows.yaml"
     serve
     locks secret/n pay
     locks t/n default

@@ -192,7 +192,7 @@ authority() {
 @test "a key that the user may not read is a wrong setting, and no outage" {
     [ "$(id -u)" = 0 ] || skip 'not root'
     lifetime=600 port=$(free_port)
-    echo 'quorum_loss: open' >classes/open.yaml
+    declared 'quorum_loss: open' >classes/open.yaml
     rotate one
     serve
     settings web1 "$port" arbiter
@@ -223,7 +223,7 @@ authority() {
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     publish() {
         mkdir "classes/..$1"
-        echo "ttl: {default: $1}" >"classes/..$1/nightly.yaml"
+        declared "ttl: {default: $1}" >"classes/..$1/nightly.yaml"
         ln -s "..$1" classes/..next
         mv -T classes/..next classes/..data
     }

@@ -14,7 +14,7 @@ teardown() { arbiter_teardown; }
 @test "a user in a thousand groups is allowed by the name of one" {
     local groups
     groups=$(seq -s, 70001 71000),$(id -g games)
-    echo 'allow: [group:games]' >"$D/classes/payments.yaml"
+    declared 'allow: [group:games]' >"$D/classes/payments.yaml"
     arbiter_start
     setpriv --groups "$groups" lockrun --class=payments --key=jobs/pay -- true
     HOLDFAST_STORE=sqlite:$D/local.db HOLDFAST_CLASSES=$D/classes \
@@ -22,7 +22,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "only those whom the class names may lock with it" {
-    echo 'allow: [unix:daemon, group:games]' >"$D/classes/payments.yaml"
+    declared 'allow: [unix:daemon, group:games]' >"$D/classes/payments.yaml"
     arbiter_start
     run as daemon lockrun --class=payments --key=jobs/pay -- echo ran
     echo "$output"; [ "$output" = ran ]
@@ -38,7 +38,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "nobody releases the hold of somebody else, not even an operator" {
-    echo 'operators: [unix:daemon]' >"$D/classes/payments.yaml"
+    declared 'operators: [unix:daemon]' >"$D/classes/payments.yaml"
     arbiter_start
     token=$(as games curl -sS --unix-socket "$socket" http://a/v1/locks/jobs/pay \
         -d '{"class":"payments"}' | sed 's/.*"token":"\([0-9]*\)".*/\1/')
@@ -52,7 +52,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "the embedded store also enforces the allow list of a class" {
-    echo 'allow: [unix:daemon]' >"$D/classes/payments.yaml"
+    declared 'allow: [unix:daemon]' >"$D/classes/payments.yaml"
     mkdir -m 1777 "$D/store"
     export HOLDFAST_STORE=$D/store/root HOLDFAST_CLASSES=$D/classes
     run lockrun --class=payments --key=jobs/pay -- echo ran
@@ -64,7 +64,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "a lock without --key belongs to one host and user, unless the class has scope: fleet" {
-    echo 'scope: fleet' >"$D/classes/everywhere.yaml"
+    declared 'scope: fleet' >"$D/classes/everywhere.yaml"
     arbiter_start
     [[ $(lockrun --dry-run -- /bin/true) == *local/unix:0/????????/0/default/bin/true* ]]
     [[ $(lockrun --dry-run --class=everywhere -- /bin/true) == *" local/everywhere/bin/true"* ]]
@@ -84,7 +84,7 @@ teardown() { arbiter_teardown; }
 
 @test "a reserved key cannot be locked with another class, and strangers learn nothing" {
     local before
-    printf '%s\n' 'allow: [unix:daemon]' 'operators: [unix:games]' 'reserves: [pay/*]' \
+    declared 'allow: [unix:daemon]' 'operators: [unix:games]' 'reserves: [pay/*]' \
         >"$D/classes/payments.yaml"
     arbiter_start
     by() { as "$1" curl -sS -m 60 --unix-socket "$socket" "http://a/v1/$2" "${@:3}"; }

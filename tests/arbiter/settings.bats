@@ -43,7 +43,7 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
 
 @test "--check says what is wrong with each class file, or ok" {
     config "store: sqlite:$D/lock.db" "listen: unix:$socket" "classes: $D/classes"
-    echo 'ttl: {default: 30s}' >"$D/classes/good.yaml"
+    declared 'ttl: {default: 30s}' >"$D/classes/good.yaml"
     check
     [ "$status" = 0 ]
     [ "$output" = ok ]
@@ -62,11 +62,11 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
 }
 
 @test "SIGHUP reads all classes again, or none of them" {
-    echo 'ttl: {default: 30s}' >"$D/classes/one.yaml"
+    declared 'ttl: {default: 30s}' >"$D/classes/one.yaml"
     arbiter_start
     answers 200 GET /v1/classes/one | grep -F '"ttl_default_ms":30000'
-    echo 'ttl: {default: 40s}' >"$D/classes/one.yaml"
-    echo 'ttl: {default: 50s}' >"$D/classes/two.yaml"
+    declared 'ttl: {default: 40s}' >"$D/classes/one.yaml"
+    declared 'ttl: {default: 50s}' >"$D/classes/two.yaml"
     # Before SIGHUP, the changed files have no effect.
     answers 200 GET /v1/classes/one | grep -F '"ttl_default_ms":30000'
     answers 404 GET /v1/classes/two
@@ -84,12 +84,12 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
 
 @test "neither SIGHUP nor a restart renames the keys of a class that is in use" {
     local token
-    echo 'key: site/backups/old' >"$D/classes/one.yaml"
+    declared 'key: site/backups/old' >"$D/classes/one.yaml"
     arbiter_start
     answers 201 POST /v1/locks/site/backups/old '{"class":"one"}'
     token=$(sed 's/.*"token":"\([0-9]*\)".*/\1/' "$D/body")
     has_key() { answers 200 GET /v1/classes/one | grep -F "site/backups/$1"; }
-    echo 'key: site/backups/new' >"$D/classes/one.yaml"
+    declared 'key: site/backups/new' >"$D/classes/one.yaml"
     kill -HUP "$arbiter_pid"
     within 10 logged 'kept the old classes: class one would name its keys differently'
     has_key old

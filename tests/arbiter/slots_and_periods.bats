@@ -25,20 +25,20 @@ teardown() { lockrun_teardown; }
 }
 
 @test "a waiter for a slot begins again if its class changes" {
-    echo 'quorum_loss: open' >classes/pool.yaml
+    declared 'quorum_loss: open' >classes/pool.yaml
     reload_classes
     wants a one --class pool --slots 1
     gets a 1
     wants b one --class pool --slots 1
     within 60 grep -q 'waiting for a slot' b.err
-    echo 'quorum_loss: closed' >classes/pool.yaml
+    declared 'quorum_loss: closed' >classes/pool.yaml
     reload_classes
     touch a.end
     gets b 1
 }
 
 @test "a change of its class does not prolong the wait for a slot" {
-    echo 'quorum_loss: open' >classes/pool.yaml
+    declared 'quorum_loss: open' >classes/pool.yaml
     reload_classes
     wants a one --class pool --slots 1
     gets a 1
@@ -46,7 +46,7 @@ teardown() { lockrun_teardown; }
     "${L[@]}" --class pool --slots 1 -w 8s --verbose -- true 2>b.err 3>&- &
     local waiter=$!
     within 60 grep -q 'waiting for a slot' b.err
-    echo 'quorum_loss: closed' >classes/pool.yaml
+    declared 'quorum_loss: closed' >classes/pool.yaml
     reload_classes
     wait "$waiter" || status=$?
     [ "$status" = 75 ]
@@ -55,7 +55,7 @@ teardown() { lockrun_teardown; }
 
 @test "--once-per refuses slots, also those of the arbiter's class" {
     exits 64 'use only one of them' "${L[@]}" --once-per=day --slots 2 true
-    echo 'slots: 2' >classes/two.yaml
+    declared 'slots: 2' >classes/two.yaml
     reload_classes
     exits 64 'use only one of them' "${L[@]}" --once-per=day --class two true
 }

@@ -7,8 +7,8 @@ stolen_setup() {
     cd "$D"
     export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=$D/rules
     echo '{}' >arbiter.yaml
-    echo '{allow: [cert:web1], reserves: [pay/*]}' >classes/pay.yaml
-    echo '{ttl: {default: 20s, max: 20s}, reserves: [brief/*]}' >classes/brief.yaml
+    declared '{allow: [cert:web1], reserves: [pay/*]}' >classes/pay.yaml
+    declared '{ttl: {default: 20s, max: 20s}, reserves: [brief/*]}' >classes/brief.yaml
     foreign_ca
     certificate web1 web1
     certificate web3 web3
@@ -191,9 +191,9 @@ what_is_left() {
 }
 
 hidden_past() {
-    echo 'allow: [cert:web1]' >classes/pay.yaml
+    declared 'allow: [cert:web1]' >classes/pay.yaml
     lockctl policy apply
-    echo 'allow: [cert:secret]' >classes/pay.yaml
+    declared 'allow: [cert:secret]' >classes/pay.yaml
     lockctl policy apply
     within 60 eval 'ask GET /v1/trail | grep cert:secret'
     thief 200 GET trail >answer

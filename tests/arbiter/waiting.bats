@@ -51,7 +51,7 @@ refuses() {
 }
 
 an_open_class() {
-    echo 'quorum_loss: open' >classes/open.yaml
+    declared 'quorum_loss: open' >classes/open.yaml
     reload_classes
 }
 

@@ -75,7 +75,7 @@ trail_is() {
     mkdir -m 777 "$D/open"
     as nobody lockaudit tail --once --sink="$D/open/trail"
     arbiter_stop
-    echo '{allow: [unix:root], reserves: [pay/*]}' >"$D/classes/pay.yaml"
+    declared '{allow: [unix:root], reserves: [pay/*]}' >"$D/classes/pay.yaml"
     arbiter_start
     exits 77 'would lack reserved keys' as nobody lockaudit tail --sink="$D/open/trail"
 }
@@ -83,7 +83,7 @@ trail_is() {
 @test "who does not tell a stranger that a reserved key is free" {
     force_setup
     unset HOLDFAST_AUDIT
-    echo '{allow: [unix:root], reserves: [pay/n/*]}' >"$D/classes/pay.yaml"
+    declared '{allow: [unix:root], reserves: [pay/n/*]}' >"$D/classes/pay.yaml"
     arbiter_start
     take pay/n/k '"class":"pay"'
     exits 77 reserved as nobody lockaudit who pay/n/k

@@ -750,7 +750,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     begin
     lockctl freeze t/ --until=1h --reason='the migration'
     lockctl thaw t/
-    echo 'max_run: 1h' >"$D/classes/later.yaml"
+    declared 'max_run: 1h' >"$D/classes/later.yaml"
     lockctl policy apply
     answers 200 POST /v1/revocations '{"identity":"cert:web1"}'
     settle

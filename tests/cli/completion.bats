@@ -8,7 +8,7 @@ setup() {
     lockctl_setup
     mkdir "$D/home"
     made=$HF_BUILD/completions
-    printf 'ttl: {default: 30s}\n' >"$D/classes/nightly.yaml"
+    declared 'ttl: {default: 30s}' >"$D/classes/nightly.yaml"
     reload_classes
     holds a t/n/job:a@1
     holds b named

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Shared by the tests of lockctl: a new store for each test, jobs that hold keys until
 # the test ends them, and functions that wait for a condition. Sourced.
+. "${BASH_SOURCE[0]%/*}/../lib/class.bash"
 . "${BASH_SOURCE[0]%/*}/../lib/wait.bash"
 
 lockctl_setup() {

@@ -43,9 +43,6 @@ teardown() { lockctl_teardown; }
     [ "${#lines[@]}" = 3 ]
 }
 
-# declared LINE: print a class file with this line, and the fields that lint asks for.
-declared() { printf '%s\n' 'enforcement: advisory' 'quorum_loss: closed' "$1"; }
-
 @test "lint accepts a correct file, and show prints what the class costs" {
     declared 'ttl: {min: 6s, default: 30s, max: 1h}' >"$D/classes/a.yaml"
     run lockctl class lint
@@ -131,13 +128,13 @@ long TTL     fewer renewals, and jobs survive longer pauses; but a holder
     declared 'ttl: {default: 30s}' >"$D/classes/a.yaml"
     echo 'x: y' >"$D/classes/b.yaml"
     run lockctl class show a --json
-    [[ $output == '{"folder":"'*'","class":"a","built_in":false,"fields":{"ttl.min":"5s","ttl.default":"30s",'*'"cost":{"commits_per_job":2,'*'"dead_free_ms":30000,"dead_free_most_ms":600000}}' ]]
+    [[ $output == '{"folder":"'*'","class":"a","ttl_min_ms":5000,"ttl_default_ms":30000,'*'"built_in":false,"cost":{"commits_per_job":2,'*'"dead_free_ms":30000,"dead_free_most_ms":600000}}' ]]
     run lockctl class lint --json
     [ "$status" = 78 ]
     [[ $output == '{"files":[{"file":"'*'/a.yaml","ok":true},{"file":"'*'/b.yaml","ok":false,"error":"'*'"errors":1}' ]]
     mkdir "$D/empty"
     run lockctl class ls --json --classes "$D/empty"
-    [[ $output == *'"classes":[{"class":"batch","built_in":true,'* ]]
+    [[ $output == *'"classes":[{"class":"batch",'*'"built_in":true,'* ]]
 }
 
 # bats test_tags=embedded:files

@@ -88,7 +88,7 @@ needs_editor() {
 # bats test_tags=dynamic:editor
 @test "commands, options, keys and classes are completed" {
     needs_editor
-    printf 'ttl: {default: 30s}\n' >"$D/classes/nightly.yaml"
+    declared 'ttl: {default: 30s}' >"$D/classes/nightly.yaml"
     reload_classes
     holds a t/n/some-key
     prompt

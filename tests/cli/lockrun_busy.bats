@@ -118,7 +118,7 @@ teardown() { lockrun_teardown; }
 }
 
 @test "without -w the wait time comes from the class" {
-    printf 'wait: {default: 60s, max: 1h}\n' >"$D/classes/patient.yaml"
+    declared 'wait: {default: 60s, max: 1h}' >"$D/classes/patient.yaml"
     reload_classes
     holds a t/n/k
     holder=$started
@@ -133,7 +133,7 @@ teardown() { lockrun_teardown; }
 }
 
 @test "-w forever waits for as long as the class allows" {
-    printf 'wait: {default: 0s, max: 1s}\n' >"$D/classes/hasty.yaml"
+    declared 'wait: {default: 0s, max: 1s}' >"$D/classes/hasty.yaml"
     reload_classes
     holds a t/n/k
     runs lockrun --class hasty --key t/n/k -w forever -- touch ran
@@ -226,7 +226,7 @@ teardown() { lockrun_teardown; }
 }
 
 @test "shared holders keep an exclusive one out, and are reported as shared" {
-    printf 'mode: shared\n' >"$D/classes/both.yaml"
+    declared 'mode: shared' >"$D/classes/both.yaml"
     reload_classes
     holds a t/n/k --class both -s
     runs lockrun --class both --key t/n/k -n -s -- true
@@ -235,7 +235,7 @@ teardown() { lockrun_teardown; }
     [ "$status" = 75 ]
     [[ $output == *'is held (shared) by'* ]]
     ends a "$started"
-    printf 'mode: exclusive\n' >"$D/classes/alone.yaml"
+    declared 'mode: exclusive' >"$D/classes/alone.yaml"
     reload_classes
     runs lockrun --class alone --key t/n/k -s -- touch ran
     [ "$status" = 77 ]

@@ -12,6 +12,8 @@ setup() {
 mode: shared
 key: "local/both/{command path}"
 wait: {default: 0s, max: 24h}
+enforcement: advisory
+quorum_loss: closed
 END
     reload_classes
 }

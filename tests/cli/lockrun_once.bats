@@ -26,7 +26,7 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
 }
 
 @test "a run by hand is not skipped, and takes nothing from the scheduled run" {
-    echo 'once_per: day' >classes/daily.yaml
+    declared 'once_per: day' >classes/daily.yaml
     is_embedded || lockctl policy apply
     "${L[@]}" --class=daily --once-per=off -- ./job
     "${L[@]}" --class=daily -- ./job

@@ -281,7 +281,7 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
     run lockrun --key t/n/k -w forever --dry-run -- true
     [[ ${lines[2]} == 'wait     1d, the maximum of the class' ]]
     mkdir -p classes
-    echo '{wait: {default: 7s, max: 9s}, max_run: 8h}' >classes/jobs.yaml
+    declared '{wait: {default: 7s, max: 9s}, max_run: 8h}' >classes/jobs.yaml
     reload_classes
     HOLDFAST_CLASSES=$D/classes run lockrun --class jobs --key t/n/k --dry-run -- true
     [[ ${lines[2]} == 'wait     7s, set by the class' ]]

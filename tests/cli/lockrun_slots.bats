@@ -22,7 +22,7 @@ teardown() { lockrun_teardown; }
     gets a 1
     exits 0 t/n/k/slot-2 "${L[@]}" --slots 5 printenv LOCK_KEY
     exits 75 'all slots' "${L[@]}" --slots 1 true
-    echo 'slots: 2' >classes/two.yaml
+    declared 'slots: 2' >classes/two.yaml
     reload_classes
     exits 0 $'slots    2\nnow      1 free' "${L[@]}" --class two --dry-run true
     exits 64 'more than class two allows' "${L[@]}" --class two --slots 3 true

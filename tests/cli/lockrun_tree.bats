@@ -223,7 +223,7 @@ ends_leftovers() {
 }
 
 @test "max_run of the class works like --max-run" {
-    printf 'max_run: 1s\nttl: {min: 5s, default: 6s, max: 10m}\n' >"$D/classes/short.yaml"
+    declared 'max_run: 1s' 'ttl: {min: 5s, default: 6s, max: 10m}' >"$D/classes/short.yaml"
     reload_classes
     runs lockrun --class short --key t/n/k --grace 200ms -- sleep 300
     [ "$status" = 124 ]

@@ -72,7 +72,7 @@ one_run_for_each_tick() {
     local host jobs=()
     needs_hosts
     at_noon
-    echo '{once_per: day, scope: fleet}' >classes/cron.yaml
+    declared '{once_per: day, scope: fleet}' >classes/cron.yaml
     reload_classes
     tick() { "${ON[@]}" "$1" lockrun --skip --class cron -c 'uname -n >>ran' 2>>said; }
     for host in one two three; do

@@ -336,7 +336,7 @@ results() { ctl get --prefix '' --keys-only | grep -a /job/; }
 has_series() { [ "$(ask GET /metrics | grep -o 'job_failures.*{key="reserved-[^}]*' | sort -u | wc -l)" = "$1" ]; }
 
 @test "expected jobs with reserved keys from one commit each get a metric series, the same at all arbiters" {
-    echo 'reserves: [pay/*]' >"$D/classes/pay.yaml"
+    declared 'reserves: [pay/*]' >"$D/classes/pay.yaml"
     etcd_cluster one 1
     serve
     first_epoch

@@ -150,7 +150,7 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
 
 @test "a retry at a dead arbiter does not make a seal look like an outage" {
     is_sealed() { [ "$(as host /renewz)" = 503 ] && grep sealed "$D/body"; }
-    echo 'quorum_loss: open' >"$D/classes/open.yaml"
+    declared 'quorum_loss: open' >"$D/classes/open.yaml"
     lockctl policy apply --store="unix:$D/1"
     envoy_start 's/interval: 2s/interval: 0.1s/'
     within 30 lockrun --class=open --key=t/n/k -- true

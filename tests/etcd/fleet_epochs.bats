@@ -110,7 +110,7 @@ would_wait() {
 }
 
 @test "an arbiter that cannot register in a full etcd does not let an open class run without a lock" {
-    echo 'quorum_loss: open' >classes/soft.yaml
+    declared 'quorum_loss: open' >classes/soft.yaml
     fleet_start only
     enroll web1 only
     on web1 lockrun --class=soft --key=t/n/k -- true

@@ -11,11 +11,11 @@ setup() { fleet_setup; }
 teardown() { fleet_teardown; }
 
 @test "an arbiter that is cut off from etcd does not serve the old rules of a class" {
-    echo 'key: site/backups/old' >classes/backup.yaml
+    declared 'key: site/backups/old' >classes/backup.yaml
     fleet_start cut healthy
     enroll web1 cut healthy
     cut_link cut
-    echo 'key: site/backups/new' >classes/backup.yaml
+    declared 'key: site/backups/new' >classes/backup.yaml
     at healthy lockctl policy apply
     [ "$(on web1 lockrun --class=backup -- printenv LOCK_KEY)" = site/backups/new ]
 }
@@ -24,7 +24,7 @@ teardown() { fleet_teardown; }
 @test "an arbiter whose policy may be outdated does not say that a new class is unknown" {
     fleet_start cut healthy
     cut_link cut
-    echo 'key: site/backups/new' >classes/backup.yaml
+    declared 'key: site/backups/new' >classes/backup.yaml
     at healthy lockctl policy apply
     sleep 3.1
     at cut answers 503 GET /v1/classes/backup

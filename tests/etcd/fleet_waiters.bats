@@ -12,7 +12,7 @@ teardown() { fleet_teardown; }
 
 @test "a waiter that a new policy shuts out is not given the key" {
     local shut_out
-    echo 'allow: [cert:web1, cert:web2]' >classes/backup.yaml
+    declared 'allow: [cert:web1, cert:web2]' >classes/backup.yaml
     fleet_start first second
     enroll web1 first
     enroll web2 second
@@ -20,7 +20,7 @@ teardown() { fleet_teardown; }
     on web1 lockrun --class=backup --ttl=5m -w 10m --key=t/n/k -- touch ran 3>&- &
     shut_out=$!
     within 60 at first has_waiters 1
-    echo 'allow: [cert:web2]' >classes/backup.yaml
+    declared 'allow: [cert:web2]' >classes/backup.yaml
     at second lockctl policy apply
     touch end
     wait "$shut_out" || [ $? = 77 ]
@@ -31,7 +31,7 @@ teardown() { fleet_teardown; }
 @test "a waiter obeys the period that its class has got meanwhile" {
     local waiter
     at_noon
-    echo 'max_run: 1d' >classes/backup.yaml
+    declared 'max_run: 1d' >classes/backup.yaml
     fleet_start only
     enroll web1 only
     holds web1 --class=backup --key=t/n/k

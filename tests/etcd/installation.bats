@@ -73,10 +73,10 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     serve two a 'coord: [a]'
     token t/n/k
     use one
-    echo 'max_run: 1h' >"$D/one.classes/pay.yaml"
+    declared 'max_run: 1h' >"$D/one.classes/pay.yaml"
     lockctl policy apply
     use two
-    echo 'max_run: 2h' >"$D/two.classes/extra.yaml"
+    declared 'max_run: 2h' >"$D/two.classes/extra.yaml"
     fails 78 'arbiter export' lockctl policy apply
     stop_last
     serve two a 'coord: [a]'
@@ -87,13 +87,13 @@ told() { within 90 grep -s "$1" "$D/posted"; }
     rm "$D"/two.classes/*
     cp "$D"/present/classes.d/* "$D/two.classes"
     fails 0 'is the same' lockctl policy apply
-    echo 'max_run: 2h' >"$D/two.classes/extra.yaml"
+    declared 'max_run: 2h' >"$D/two.classes/extra.yaml"
     lockctl policy apply
 
     use one
     fails 78 'another server' lockctl policy apply
     lockctl policy apply --force
-    echo 'max_run: 3h' >"$D/one.classes/pay.yaml"
+    declared 'max_run: 3h' >"$D/one.classes/pay.yaml"
     lockctl policy apply
 }
 
@@ -239,7 +239,7 @@ told() { within 90 grep -s "$1" "$D/posted"; }
         grep "^$name:" "$D/present/settings.yaml" >>"$D/two.yaml"
     done
     fails 0 'is the same' lockctl policy apply
-    echo 'max_run: 1h' >"$D/two.classes/pay.yaml"
+    declared 'max_run: 1h' >"$D/two.classes/pay.yaml"
     lockctl policy apply
     answers 200 PUT /v1/notifier '{"test":true}' | grep s3cret
     echo 'notify: off' >>"$D/two.yaml"

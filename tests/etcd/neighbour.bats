@@ -189,7 +189,7 @@ tries_are_cheap() {
 }
 
 @test "near the quota of a large namespace, only a few requests of one identity count its holds at a time" {
-    echo 'quota: {holds: 1010}' >"$D/classes/large.yaml"
+    declared 'quota: {holds: 1010}' >"$D/classes/large.yaml"
     serve
     local body='{"class":"large","ttl_ms":600000}'
     curl -sSf --unix-socket "$socket" -d "$body" 'http://localhost/v1/locks/t/n/[1-1010]' >/dev/null
@@ -395,7 +395,7 @@ END
 }
 
 @test "a list skips hidden keys in full pages, whatever its limit" {
-    echo '{reserves: [pay/*], allow: ["unix:'"$(id -u)"'"]}' >"$D/classes/pay.yaml"
+    declared '{reserves: [pay/*], allow: ["unix:'"$(id -u)"'"]}' >"$D/classes/pay.yaml"
     serve
     curl -sSf --unix-socket "$socket" -d '{"class":"pay","ttl_ms":600000}' \
         'http://localhost/v1/locks/pay/n/[1-200]' >/dev/null

@@ -203,7 +203,7 @@ restore_onto_survivor() {
 
 @test "a host that has used the restored store takes no lock from the old one" {
     local old saved session
-    echo 'quorum_loss: open' >classes/open.yaml
+    declared 'quorum_loss: open' >classes/open.yaml
     restore_onto_survivor
     for member in 1 2; do etcd_member c $member; done
     serve b --store="etcd:${etcd_urls#*,}"
@@ -257,7 +257,7 @@ restore_onto_survivor() {
 }
 
 @test "L42: an apply on a server that lacks a class in use is refused" {
-    echo '{}' >classes/pay.yaml
+    declared '{}' >classes/pay.yaml
     begin --class=pay
     mv classes/pay.yaml .
     exits 75 'class pay would be removed' at b lockctl policy apply --dry-run
@@ -288,7 +288,7 @@ restore_onto_survivor() {
 }
 
 @test "L43: a server that cannot be verified is passed over, and opens no class" {
-    echo 'quorum_loss: open' >classes/open.yaml
+    declared 'quorum_loss: open' >classes/open.yaml
     fleet_start a b
     enroll web1 a b
     certificate other -addext subjectAltName=IP:127.0.0.1

@@ -32,10 +32,24 @@ serve() {
 ctl() { "$etcdctl" --command-timeout=30s --endpoints="$etcd_urls" "$@"; }
 stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"; }
 
+@test "cluster init refuses a class that lint refuses, and export completes one that is in force" {
+    echo 'max_run: 1h' >one.classes/pay.yaml
+    arbiter_run --store="sqlite:$D/new.state/lock.db" --listen="unix:$socket" --classes="$D/one.classes"
+    arbiter_stop
+    cp new.state/lock.db.policy two.state/policy.json
+    arbiter export exported --config=arbiter.yaml --etcd-state="$D/two.state"
+    exits 0 'pay.yaml: ok' lockctl class lint --classes=exported/classes.d
+    serve one
+    within 60 eval 'lockctl cluster init main --yes 2>&1 | grep "pay.yaml:1:1: state enforcement"'
+    cp exported/classes.d/pay.yaml one.classes
+    lockctl cluster init main --yes
+    within 60 lockrun --class=pay -- true
+}
+
 @test "arbiters with different files obey the policy that was applied" {
     local i
-    echo 'key: t/n/first' >one.classes/pay.yaml
-    echo 'key: t/n/second' >two.classes/pay.yaml
+    declared 'key: t/n/first' >one.classes/pay.yaml
+    declared 'key: t/n/second' >two.classes/pay.yaml
     serve two
     serve one
     echo 'ttl: soon' >one.classes/bad.yaml
@@ -53,11 +67,11 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     exits 75 't/n/first is in use' lockctl policy apply --force --dry-run
     exits 75 't/n/first is in use' lockctl policy apply --force
     exits 0 t/n/first lockctl class show pay
-    echo '{key: t/n/first, wait: {max: 1h}}' >two.classes/pay.yaml
+    declared '{key: t/n/first, wait: {max: 1h}}' >two.classes/pay.yaml
 
     # Apply a policy that is too large for one record, and then a small one again.
-    echo 'reserves: [tax/*]' >two.classes/tax.yaml
-    for i in {1..200}; do echo '{}' >two.classes/class-$i.yaml; done
+    declared 'reserves: [tax/*]' >two.classes/tax.yaml
+    for i in {1..200}; do declared '{}' >two.classes/class-$i.yaml; done
     lockctl policy apply --force >/dev/null
     [ -n "$(stored part-01)" ]
     use one
@@ -83,7 +97,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
 
 @test "a host stays revoked when its arbiter moves from its own database to etcd" {
     certificate stolen web1
-    echo 'key: t/n/former' >one.classes/pay.yaml
+    declared 'key: t/n/former' >one.classes/pay.yaml
     use one
     tls_start --store="sqlite:$D/one.state/lock.db" --classes="$D/one.classes"
     revoke web1
@@ -107,7 +121,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     first_epoch
     gets 201 stolen /v1/locks/t/n/k -d '{"ttl_ms":5000}'
     ctl snapshot save snapshot
-    echo 'max_run: 1h' >one.classes/later.yaml
+    declared 'max_run: 1h' >one.classes/later.yaml
     lockctl policy apply
     revoke web1
     certificate fresh web1
@@ -138,7 +152,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     etcd_cluster d 1 --unsafe-no-fsync
     printf '%s\n' "clusters: {c: 'etcd:$first', d: 'etcd:$etcd_urls'}" \
         'tiers: {coord: [c], entity: [d], entity_keys: [e/]}' >arbiter.yaml
-    echo 'max_run: 1h' >one.classes/pay.yaml
+    declared 'max_run: 1h' >one.classes/pay.yaml
     certificate stolen web1
     serve one
     first_epoch d
@@ -164,7 +178,7 @@ stored_revocations() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --pri
     within 300 answers 200 POST /v1/revocations '{"identity":"cert:host1"}'
     first_epoch
     revoke web1
-    echo 'max_run: 1h' >one.classes/later.yaml
+    declared 'max_run: 1h' >one.classes/later.yaml
     lockctl policy apply
     serve new
     within 60 answers 200 GET /v1/classes/later
@@ -198,7 +212,7 @@ stored_revocations() { ctl get --prefix /holdfast/kv/holdfast/revocations/ --pri
     # Between these steps the policy is readable and lacks the class, which would end the wait.
     kill -STOP $waiter
     ctl del --prefix $path/
-    echo 'key: t/n/later' >one.classes/later.yaml
+    declared 'key: t/n/later' >one.classes/later.yaml
     within 30 lockctl policy apply
     kill -CONT $waiter
     wait $waiter

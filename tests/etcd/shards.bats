@@ -13,7 +13,7 @@ load shards
 @test "a key has one cluster, whichever class names it, and lockctl finds it" {
     local i session
     mkdir "$D/one.classes"
-    echo 'tier: entity' >"$D/one.classes/orders.yaml"
+    declared 'tier: entity' >"$D/one.classes/orders.yaml"
     serve one 'c a b' 'coord: [a], entity: [c, b], entity_keys: [e/]'
     fails 69 'cluster init a' lockctl cluster move --yes
     move a b c
@@ -53,8 +53,8 @@ load shards
 
 @test "arbiters with different files have one policy; one with another map does not serve" {
     mkdir "$D"/{one,two}.classes
-    echo 'max_run: 1h' >"$D/one.classes/pay.yaml"
-    echo 'max_run: 2h' | tee "$D/two.classes/extra.yaml" >"$D/two.classes/pay.yaml"
+    declared 'max_run: 1h' >"$D/one.classes/pay.yaml"
+    declared 'max_run: 2h' | tee "$D/two.classes/extra.yaml" >"$D/two.classes/pay.yaml"
     serve one 'a b' 'coord: [a, b]'
     move a b
     serve two 'b a' 'coord: [b, a]'
@@ -155,7 +155,7 @@ at_most_one() {
 
 @test "a refusal during a move does not let an open class run without a lock" {
     mkdir "$D"/{old,new}.classes
-    echo 'quorum_loss: open' | tee "$D"/{old,new}.classes/soft.yaml
+    declared 'quorum_loss: open' | tee "$D"/{old,new}.classes/soft.yaml
     export HOLDFAST_RULES=$D/rules
     serve old a 'coord: [a]'
     move a
@@ -407,7 +407,7 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
 
 @test "the policy follows a move to another cluster" {
     mkdir "$D/one.classes"
-    echo 'max_run: 1h' >"$D/one.classes/pay.yaml"
+    declared 'max_run: 1h' >"$D/one.classes/pay.yaml"
     serve one b 'coord: [b]'
     move b
     lockctl host revoke web1 --store="unix:$socket"

@@ -77,7 +77,7 @@ static void reads_back(const struct hf_class *class)
     hf_buf_init(&file, 10000);
     write_file(class, &file);
     must(!hf_class_parse("nightly", FILE_NAME, file.data, file.size, &again,
-                         &error));
+                         NULL, &error));
     must(again.ttl_min_ms == class->ttl_min_ms);
     must(again.ttl_default_ms == class->ttl_default_ms);
     must(again.ttl_max_ms == class->ttl_max_ms);
@@ -95,7 +95,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct hf_class class = untouched;
     struct hf_error error = {.code = HF_ERR_OK};
     enum hf_err err = hf_class_parse("nightly", FILE_NAME, (const char *)data,
-                                     size, &class, &error);
+                                     size, &class, NULL, &error);
 
     if (!err) {
         is_sound(&class);

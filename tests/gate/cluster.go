@@ -96,8 +96,9 @@ func (c *cluster) configure() {
 	for name, text := range map[string]string{
 		"arbiter.yaml": "classes: /run/classes\nproxies: [cert:" + c.proxy.dnsName() + "]\n" +
 			"tls: {certificate: /run/arbiter.pem, key: /run/arbiter.pem, client_ca: /run/ca.pem}\n",
-		"holdfast.yaml":     "store: " + c.direct(0) + "," + c.proxied(0) + "\nstore_order: listed\nca: /run/ca.pem\ncertificate: /run/host.pem\nkey: /run/host.pem\n",
-		"classes/gate.yaml": fmt.Sprintf("ttl: {min: 1s, default: 2s, max: %.0fs}\nwait: {default: 0s, max: 10m}\n", c.longestTTL().Seconds()),
+		"holdfast.yaml": "store: " + c.direct(0) + "," + c.proxied(0) + "\nstore_order: listed\nca: /run/ca.pem\ncertificate: /run/host.pem\nkey: /run/host.pem\n",
+		"classes/gate.yaml": fmt.Sprintf("ttl: {min: 1s, default: 2s, max: %.0fs}\nwait: {default: 0s, max: 10m}\n"+
+			"enforcement: advisory\nquorum_loss: closed\n", c.longestTTL().Seconds()),
 	} {
 		check(os.WriteFile("/run/"+name, []byte(text), 0o600))
 	}

@@ -140,7 +140,7 @@ END
 }
 
 @test "no refusal by an arbiter lets an open class run without a lock" {
-    echo 'quorum_loss: open' >classes/open.yaml
+    declared 'quorum_loss: open' >classes/open.yaml
     serve --operations=3
     "${IN[@]}" lockrun --class=open --key=t/n/k -- true
     mkdir other

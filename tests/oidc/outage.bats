@@ -8,7 +8,7 @@ load oidc
 setup() {
     oidc_setup
     issuer_start
-    echo 'operators: [oidc:a]' >classes/ops.yaml
+    declared 'operators: [oidc:a]' >classes/ops.yaml
     echo 'reserves: [ops/*]' >>classes/ops.yaml
     setting="oidc: {issuer: \"$provider\", client: holdfast}"
     serve "$setting"

@@ -42,7 +42,7 @@ gets() {
 }
 
 @test "a pod is its service account, is shown with its name, and is never an operator" {
-    echo 'allow: [kubernetes:prod/shop/*]' >classes/shop.yaml
+    declared 'allow: [kubernetes:prod/shop/*]' >classes/shop.yaml
     start
     exits 0 "$POD ($(hostname))" on pod lockrun --class=shop --key=t/k -- lockctl ls
     [[ $output != *root* ]]
@@ -140,7 +140,7 @@ END
     exits 78 'issuer of its own' checks "kubernetes: {a: $good, b: $good}"
     exits 78 'issuer of its own' checks "kubernetes: {a: $good}" 'oidc: {issuer: "https://a", client: a}'
     exits 78 'an identity is' checks "persons: {alice: [$POD]}"
-    echo "operators: [$POD]" >classes/a.yaml
+    declared "operators: [$POD]" >classes/a.yaml
     exits 78 'a.yaml:1:' checks "kubernetes: {a: $good}"
 }
 

@@ -12,7 +12,7 @@ teardown() { arbiter_teardown; }
 @test "forged tokens are refused, new keys are learnt, a provider that hangs stops no lock" {
     printf '%s\n' "oidc: {issuer: \"$provider\", client: holdfast}" \
         'persons: {alice: [oidc:a]}' >arbiter.yaml
-    echo "operators: [oidc-group:ops, unix:$UID]" >classes/ops.yaml
+    declared "operators: [oidc-group:ops, unix:$UID]" >classes/ops.yaml
     "$BATS_TEST_DIRNAME/forge" "$provider" "$socket" 3>&- &
     pids+=("$!")
     within 60 test -e listening
@@ -29,7 +29,7 @@ teardown() { arbiter_teardown; }
     exits 78 'starts with https://' checks '{issuer: "http://a", client: a}'
     exits 78 'needs a client' checks '{issuer: "https://a"}'
     exits 78 'is one of' checks '{issuer: "https://a", client: a, algorithm: HS256}'
-    echo 'allow: [oidc:a]' >classes/a.yaml
+    declared 'allow: [oidc:a]' >classes/a.yaml
     exits 78 'a.yaml:1:' checks '{issuer: "https://a", client: a}'
     exits 64 'at https://' lockctl --store="unix:$socket" login
 }

@@ -24,7 +24,7 @@ setup_file() {
     export KUBECONFIG=$POD_DIR/kubeconfig KUBECACHEDIR=$D/cache HOLDFAST_STORE=unix:$D/socket
     [ -n "${HF_IMAGE-}" ] || build_image
     mkdir "$D/classes"
-    echo '{allow: [kubernetes:test/shop/*], reserves: [pay/*]}' >"$D/classes/pay.yaml"
+    declared '{allow: [kubernetes:test/shop/*], reserves: [pay/*]}' >"$D/classes/pay.yaml"
     cat >"$D/arbiter.yaml" <<END
 store: sqlite:$D/lock.db
 classes: $D/classes

@@ -71,7 +71,7 @@ has_policy() {
     serve_on_web1 issuer oidc/issuer serve https://web1:8443
     within 60 on web1 'curl -fs --cacert tls.pem https://web1:8443/keys'
     on s1 'cd /etc/holdfast; ssh web1 cat tls.pem >sso.pem; mkdir -p classes.d
-        echo "allow: [cert:web1]" >classes.d/special.yaml
+        echo "{allow: [cert:web1], enforcement: advisory, quorum_loss: closed}" >classes.d/special.yaml
         echo "oidc: {issuer: \"https://web1:8443\", client: holdfast, ca: $PWD/sso.pem}" >>arbiter.yaml'
     recipe docs/operations.md 'persons:' | on s1 'sh -e'
     on s1 'arbiter enroll thief; ssh web1 "cat >thief.pem" <thief.pem'

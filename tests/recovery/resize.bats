@@ -45,7 +45,8 @@ proxies: [cert:envoy, "spiffe://example.org/envoy"]
 oidc: {issuer: "https://127.0.0.1:1", client: holdfast, claim: email, ca: /etc/holdfast/etcd/ca.pem}
 kubernetes: {prod: {issuer: "https://127.0.0.1:2", audience: locks, namespaces: [shop, mail]}}
 END
-    on s1 'mkdir -p /etc/holdfast/classes.d; cd /etc/holdfast/classes.d; echo "{}" >plain.yaml
+    on s1 'mkdir -p /etc/holdfast/classes.d; cd /etc/holdfast/classes.d
+        echo "{enforcement: advisory, quorum_loss: closed}" >plain.yaml
         cat >pay.yaml; lockctl policy apply' <<'END'
 ttl: {min: 5500ms, default: 90s, max: 11m61s}
 key: "pay/{command path}"
@@ -55,6 +56,8 @@ reserves: ["pay/*"]
 purpose: correctness
 waiver: {owner: none, expires: 2099-01-01, why: 'a "quoted" reason: # é'}
 quota: {holds: 7}
+enforcement: advisory
+quorum_loss: closed
 END
     token=$(on s1 "lockctl join-token create --names='web*' --uses=3")
     for name in web1 web2 web3; do

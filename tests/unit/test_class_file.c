@@ -17,7 +17,7 @@
 static enum hf_err parse(const char *text, struct hf_class *class,
                          struct hf_error *error)
 {
-    return hf_class_parse("nightly", FILE_NAME, text, strlen(text), class,
+    return hf_class_parse("nightly", FILE_NAME, text, strlen(text), class, NULL,
                           error);
 }
 
@@ -254,7 +254,7 @@ static void a_name_that_is_no_class_name_is_refused(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         assert_int_equal(
-            hf_class_parse(names[i], FILE_NAME, "{}", 2, &class, &error),
+            hf_class_parse(names[i], FILE_NAME, "{}", 2, &class, NULL, &error),
             HF_ERR_USAGE);
 }
 

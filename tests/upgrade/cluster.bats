@@ -103,7 +103,10 @@ news() { grep -m 1 "^ \{7\}.*$1" "$HF_SRC/NEWS"; }
         exits 64 7m $name 'lockrun --class=brief --key=jobs/brief --ttl=8m -- true'
     done
     exits 124 '' web1 'lockrun --class=brief --key=jobs/brief -- sleep 100'
-    on s1 'sed -i s/5s/6s/ /etc/holdfast/classes.d/brief.yaml; lockctl policy apply'
+    exits 78 'state enforcement and quorum_loss' s1 'lockctl policy apply'
+    on s1 'cd /etc/holdfast/classes.d; sed -i s/5s/6s/ brief.yaml
+        printf "%s\n" "enforcement: advisory" "quorum_loss: closed" >>brief.yaml
+        lockctl policy apply'
 }
 
 @test "a snapshot of the previous version passes the drill" {

@@ -48,17 +48,8 @@ static void lint_class(struct lint *lint, const char *folder, const char *name,
     struct hf_class_reading review;
     struct hf_error error;
 
-    if (!hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error)) {
-        const char *unstated = hf_class_unstated(&review.class);
-
-        error = review.distrust;
-        if (!error.code && !review.is_built_in && unstated)
-            (void)hf_error_set(
-                &error, HF_ERR_CONFIG,
-                "%s/%s.yaml:1:1: state %s; the defaults are \"enforcement: "
-                "advisory\" and \"quorum_loss: closed\" (holdfast-class(5))",
-                folder, name, unstated);
-    }
+    if (!hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error))
+        error = review.distrust.code ? review.distrust : review.omission;
     report_file(lint, where, &error);
 }
 

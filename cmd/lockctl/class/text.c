@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/fields.h"
 #include "base/duration.h"
 #include "client/open.h"
 #include "cmd/lockctl/context/call.h"
@@ -120,23 +121,11 @@ static void duration_json(struct hf_json *json, const char *name,
 
 void class_json(struct hf_json *json, const struct hf_class_reading *review)
 {
+    static const struct hf_field fields[] = {HF_CLASS_FIELDS, HF_FIELD_END};
     const struct hf_class *class = &review->class;
-    const char *name;
-    const char *meaning;
 
-    hf_json_text(json, "class", class->name);
+    hf_json_fields(json, fields, class);
     hf_json_bool(json, "built_in", review->is_built_in);
-    hf_json_object(json, "fields");
-    for (size_t n = 0; hf_class_review_field(n, &name, &meaning); n++) {
-        struct hf_buf value = HF_BUF_INIT(1024);
-
-        if (hf_class_review_value(&review->class, n, &value))
-            json->to->failed = HF_ERR_NOMEM;
-        else
-            hf_json_text(json, name, value.data);
-        hf_buf_clear(&value);
-    }
-    hf_json_object_end(json);
     hf_json_object(json, "cost");
     hf_json_u64(json, "commits_per_job", COMMITS_PER_JOB);
     hf_json_u64(json, "commits_per_wait", COMMITS_PER_WAIT);

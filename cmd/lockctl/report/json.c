@@ -21,10 +21,6 @@ static void add_risks(struct hf_json *json, const struct report *report)
         hf_json_object_end(json);
     }
     hf_json_array_end(json);
-    hf_json_array(json, "undeclared");
-    for (size_t i = 0; i < report->undeclared_count; i++)
-        hf_json_text(json, NULL, report->undeclared[i].name);
-    hf_json_array_end(json);
 }
 
 static void add_sum(struct hf_json *json, const struct report_sum *sum)

@@ -75,7 +75,6 @@ static int run(struct lockctl *ctl, struct report *report)
     else
         report_print_text(report, &ctl->out);
     free(report->risks);
-    free(report->undeclared);
     free(report->keys.list);
     free(report->namespaces.list);
     history_clear(&report->history);

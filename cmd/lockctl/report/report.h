@@ -70,9 +70,6 @@ struct report {
     struct hf_class *risks;
     size_t risk_count;
     size_t overdue;
-    /* The classes whose files do not state enforcement and quorum_loss. */
-    struct hf_class *undeclared;
-    size_t undeclared_count;
     bool has_hidden; /* There are classes that the caller may not see. */
 
     struct history history;

@@ -28,46 +28,6 @@ static enum hf_err fetch_risks(struct lockctl *ctl, struct report *report,
     return err;
 }
 
-/* An arbiter's policy does not say which classes have a file. A built-in class
- * is taken to have none if no field is changed. */
-static bool is_unchanged_built_in(const struct hf_class *class)
-{
-    const struct hf_class *built_in = hf_class_built_in(class->name);
-    bool is_same = built_in != NULL;
-    const char *name, *meaning;
-
-    for (size_t n = 0; is_same && hf_class_review_field(n, &name, &meaning);
-         n++) {
-        struct hf_buf value = HF_BUF_INIT(4096);
-        struct hf_buf usual = HF_BUF_INIT(4096);
-
-        is_same = !hf_class_review_value(class, n, &value) &&
-                  !hf_class_review_value(built_in, n, &usual) &&
-                  strcmp(value.data, usual.data) == 0;
-        hf_buf_clear(&value);
-        hf_buf_clear(&usual);
-    }
-    return is_same;
-}
-
-static enum hf_err fetch_undeclared(struct lockctl *ctl, struct report *report,
-                                    struct hf_error *error)
-{
-    struct hf_request request = {.kind = HF_REQUEST_CLASS_LIST};
-    enum hf_err err = lockctl_call(ctl, &request, error);
-    struct hf_class *classes = request.out.risks.items;
-
-    for (size_t i = 0; !err && i < request.out.risks.count; i++) {
-        if (hf_class_unstated(&classes[i]) &&
-            !is_unchanged_built_in(&classes[i]))
-            classes[report->undeclared_count++] = classes[i];
-    }
-    report->undeclared = classes;
-    request.out.risks.items = NULL;
-    hf_request_clear(&request);
-    return err;
-}
-
 /*
  * Reads the classes that have a waiver from the class files. An invalid file is
  * an error. If we skipped that file, the report would look complete although a
@@ -80,8 +40,7 @@ static enum hf_err read_files(struct lockctl *ctl, struct report *report,
     struct class_files files;
 
     report->risks = calloc(CLASS_FILES_MAX, sizeof(*report->risks));
-    report->undeclared = calloc(CLASS_FILES_MAX, sizeof(*report->undeclared));
-    if (!report->risks || !report->undeclared)
+    if (!report->risks)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     if (class_files_read(folder, &files, error))
         return error->code;
@@ -97,8 +56,6 @@ static enum hf_err read_files(struct lockctl *ctl, struct report *report,
             return error->code;
         if (hf_class_is_risk(&review.class))
             report->risks[report->risk_count++] = review.class;
-        if (hf_class_unstated(&review.class))
-            report->undeclared[report->undeclared_count++] = review.class;
     }
     return HF_ERR_OK;
 }
@@ -123,13 +80,10 @@ enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
 {
     enum hf_err err;
 
-    if (ctl->transport && hf_supports(ctl->transport, HF_FEATURE_CLASSES)) {
+    if (ctl->transport && hf_supports(ctl->transport, HF_FEATURE_CLASSES))
         err = fetch_risks(ctl, report, error);
-        if (!err)
-            err = fetch_undeclared(ctl, report, error);
-    } else {
+    else
         err = read_files(ctl, report, error);
-    }
     if (err || !report->risks)
         return err;
     qsort(report->risks, report->risk_count, sizeof(*report->risks), by_expiry);

@@ -10,10 +10,10 @@
 #include "cmd/lockctl/report/report.h"
 
 /*
- * Fills in the report's members `risks`, `risk_count`, `undeclared`,
- * `undeclared_count`, `overdue` and `has_hidden`. If the open store is an
- * arbiter, the classes come from that arbiter; otherwise they come from the
- * class files. Errors: CONFIG, NOMEM, and those of lockctl_call.
+ * Fills in the report's members `risks`, `risk_count`, `overdue` and
+ * `has_hidden`. If the open store is an arbiter, the classes come from that
+ * arbiter; otherwise they come from the class files. Errors: CONFIG, NOMEM, and
+ * those of lockctl_call.
  */
 enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
                               struct hf_error *error);

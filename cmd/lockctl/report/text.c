@@ -108,10 +108,6 @@ static void describe_risk(const struct report *report, struct hf_buf *to)
             report->overdue);
     else
         (void)hf_buf_add_str(to, "No class has a waiver instead of a fence.\n");
-    for (size_t i = 0; i < report->undeclared_count; i++)
-        (void)hf_buf_printf(to, "The class %s does not state %s.\n",
-                            report->undeclared[i].name,
-                            hf_class_unstated(&report->undeclared[i]));
     if (report->has_hidden)
         (void)hf_buf_add_str(to, "This leaves out the classes that do not name "
                                  "you (allow, operators).\n");

@@ -43,7 +43,7 @@ serve() { etcd_serve "$@"; }
     within 5 logged 'can grant a lock twice: use it for trials only'
     first_epoch
     lockrun --key=t/n/k -- true
-    echo '{purpose: correctness, waiver: {owner: a, expires: 2099-01-01, why: b}}' \
+    declared '{purpose: correctness, waiver: {owner: a, expires: 2099-01-01, why: b}}' \
         >"$D/classes/risky.yaml"
     lockctl policy apply
     run lockrun --class=risky --key=t/n/k -- true

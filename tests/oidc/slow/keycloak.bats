@@ -69,7 +69,7 @@ address: localhost:$port
 oidc: {issuer: "$provider/realms/team", client: holdfast, claim: preferred_username}
 persons: {alice: [oidc:alice, unix:$UID], bob: [oidc:bob]}
 END
-    printf '%s\n' 'enforcement: fenced' "operators: [oidc:alice, unix:$UID, oidc-group:ops]" \
+    declared 'enforcement: fenced' "operators: [oidc:alice, unix:$UID, oidc-group:ops]" \
         >classes/fenced.yaml
     arbiter_run --config=arbiter.yaml
     arbiter enroll web1 --config=arbiter.yaml
