@@ -363,10 +363,10 @@ static bool is_class_file(const char *file, char name[HF_CLASS_NAME_SIZE])
 static enum hf_err add(struct hf_classes *classes, const char *name,
                        struct hf_error *error)
 {
-    enum hf_err err = hf_class_check_name(name, error);
-
-    return err ? hf_error_wrap(error, "%s/%s.yaml", classes->folder, name)
-               : hf_classes_need(classes, name, error);
+    if (!hf_class_check_name(name, error))
+        return hf_classes_need(classes, name, error);
+    error->code = HF_ERR_CONFIG;
+    return hf_error_wrap(error, "%s/%s.yaml", classes->folder, name);
 }
 
 static enum hf_err read_folder(struct hf_classes *classes, DIR *folder,

@@ -86,8 +86,8 @@ enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
  * built-in classes. This is for an arbiter, whose rules change only when its
  * operator says so. A missing folder is an error, unless it is
  * HF_CLASSES_FOLDER. If `findings` is not NULL, one line is appended to it for
- * each problem. Errors as for hf_class_read, for the first bad file; the known
- * classes are then unchanged.
+ * each problem. Errors as for hf_class_read, for the first bad file, but a bad
+ * name is CONFIG too; the known classes are then unchanged.
  */
 enum hf_err hf_classes_read_all(struct hf_classes *classes,
                                 struct hf_buf *findings,

@@ -181,6 +181,10 @@ END
     logged 'pay.yaml:1:6: '
     answers 200 PUT "/v1/sessions/$session"
     exits 77 'reserved for class pay' lockrun --key=pay/n/k -- true
+    mv classes/pay.yaml classes/Pay.yaml
+    arbiter_stop KILL || :
+    arbiter_start
+    answers 200 PUT "/v1/sessions/$session"
     lacks "$HF_SRC/examples/holdfast-arbiter.service" '^ExecStartPre=[^-]'
 }
 
