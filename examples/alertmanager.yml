@@ -7,6 +7,9 @@ route:
   group_wait: 30s
   group_interval: 5m
   repeat_interval: 24h
+  # Each team gets the alerts about its own keys. The operators get the rest.
+  routes:
+  - {receiver: pay, matchers: ['key =~ "pay/.*"']}
 
 receivers:
 - name: operators
@@ -14,7 +17,12 @@ receivers:
   slack_configs:
   - api_url: https://hooks.example.org/holdfast
     send_resolved: true
-    text: |-
+    text: &text |-
       {{ range .Alerts }}{{ .Status }} {{ .Labels.alertname }} {{ or .Labels.key .Labels.check }}
       {{ .Annotations.summary }}
       {{ end }}
+- name: pay
+  slack_configs:
+  - api_url: https://hooks.example.org/pay
+    send_resolved: true
+    text: *text

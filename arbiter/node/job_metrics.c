@@ -53,35 +53,34 @@ static void print_label(const char *name, const char *value, struct hf_buf *to)
     (void)hf_buf_add_str(to, "\"");
 }
 
-/* Any client may read the metrics, but a reserved key is confidential. So such
- * a job has only its state, and an alias in place of its key. */
-static void print_labels(const struct hf_core_classes *classes,
-                         const struct hf_job_info *job, struct hf_buf *to)
+static void print_labels(const struct hf_job_info *job, struct hf_buf *to)
 {
-    const char *state = hf_job_state_names[job->state];
-
-    if (hf_core_is_reserved(classes, job->last.key)) {
-        (void)hf_buf_printf(to, "key=\"reserved-%s\",state=\"%s\"", job->alias,
-                            state);
-        return;
-    }
-    (void)hf_buf_printf(to, "key=\"%s\",state=\"%s\"", job->last.key, state);
+    (void)hf_buf_printf(to, "key=\"%s\",state=\"%s\"", job->last.key,
+                        hf_job_state_names[job->state]);
     print_label("cause", job->failures ? job->cause.text : "", to);
     print_label("host", hf_holder_where(&job->last.who), to);
     print_label("program", job->last.who.program, to);
 }
 
-void job_metrics_print_problems(const struct shard_list *shards,
-                                const struct hf_core_classes *classes,
-                                struct hf_buf *to)
+uint64_t job_metrics_print_problems(const struct shard_list *shards,
+                                    const struct hf_core_classes *classes,
+                                    struct hf_buf *to)
 {
+    uint64_t hidden = 0;
+
     for (size_t i = 0; i < shards->count; i++) {
         const struct hf_jobs_out *jobs = &shards->at[i].jobs.problems;
 
         for (size_t j = 0; j < jobs->count; j++) {
+            if (classes &&
+                hf_core_is_hidden(classes, jobs->items[j].last.key)) {
+                hidden++;
+                continue;
+            }
             (void)hf_buf_add_str(to, "holdfast_job_failures{");
-            print_labels(classes, &jobs->items[j], to);
+            print_labels(&jobs->items[j], to);
             end_sample(&shards->at[i], jobs->items[j].failures, to);
         }
     }
+    return hidden;
 }

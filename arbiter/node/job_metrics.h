@@ -9,10 +9,11 @@
 void job_metrics_print_totals(const struct shard_list *shards,
                               struct hf_buf *to);
 
-/* Print holdfast_job_failures. It hides the keys that `classes` reserve. */
-void job_metrics_print_problems(const struct shard_list *shards,
-                                const struct hf_core_classes *classes,
-                                struct hf_buf *to);
+/* Print holdfast_job_failures. It leaves out the keys that `classes` hide,
+ * unless that is NULL, and returns how many it has left out. */
+uint64_t job_metrics_print_problems(const struct shard_list *shards,
+                                    const struct hf_core_classes *classes,
+                                    struct hf_buf *to);
 /* Print the samples of holdfast_cron_hosts. */
 void job_metrics_print_hosts(const struct shard_list *shards,
                              struct hf_buf *to);

@@ -287,11 +287,13 @@ static void print_etcd(const struct arbiter_node *node, struct hf_buf *to)
 }
 
 enum hf_err metrics_print(const struct arbiter_node *node,
-                          int64_t caller_expires, struct hf_buf *to)
+                          int64_t caller_expires, bool names_all_jobs,
+                          struct hf_buf *to)
 {
     const struct counters *counters = &node->replier.counters;
     struct arbiter_platform *platform = node->context.platform;
     struct hf_error why;
+    uint64_t hidden;
 
     metrics_head(to, "build_info", "gauge", "The version of the arbiter.");
     (void)hf_buf_printf(to, "holdfast_build_info{version=\"%s\"} 1\n",
@@ -319,8 +321,11 @@ enum hf_err metrics_print(const struct arbiter_node *node,
     job_metrics_print_totals(&node->shards, to);
     metrics_head(to, "job_failures", "gauge",
                  "Failures in a row of a job that has a problem.");
-    job_metrics_print_problems(&node->shards,
-                               &policy_classes(node->policy)->known, to);
+    hidden = job_metrics_print_problems(
+        &node->shards,
+        names_all_jobs ? NULL : &policy_classes(node->policy)->known, to);
+    metrics_one(to, "hidden_problems", "gauge",
+                "Jobs with a problem whose keys only the readers get.", hidden);
     metrics_head(to, "cron_hosts", "gauge",
                  "Hosts that no longer send their jobs, or have a crontab line "
                  "that cannot run.");

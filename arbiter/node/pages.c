@@ -80,6 +80,19 @@ static void print_checks(const struct arbiter_node *node,
     hf_health_clear(&health);
 }
 
+static bool is_root_or_reader(const struct arbiter_node *node,
+                              const struct hf_exchange *exchange)
+{
+    const struct policy_document *policy = policy_current(node->policy);
+    char identity[HF_IDENTITY_SIZE];
+    struct hf_error ignored;
+
+    return !identity_authenticate(&node->context, node->policy, exchange,
+                                  identity, &ignored) &&
+           (identity_is_root(&node->context, exchange->peer) ||
+            arbiter_is_reader(policy->members, policy->member_count, identity));
+}
+
 /* Append the body of a page to `to`, and return its HTTP status. */
 static int print_page(const struct arbiter_node *node,
                       const struct hf_exchange *exchange, enum page page,
@@ -105,7 +118,8 @@ static int print_page(const struct arbiter_node *node,
             node, identity_expiry(&node->context, node->policy, exchange), to);
     else if (page == METRICS)
         (void)metrics_print(
-            node, identity_expiry(&node->context, node->policy, exchange), to);
+            node, identity_expiry(&node->context, node->policy, exchange),
+            is_root_or_reader(node, exchange), to);
     else if (page == OPENAPI)
         (void)hf_wire_add_openapi(PACKAGE_VERSION, to);
     else

@@ -105,10 +105,7 @@ struct hf_job_info {
     int64_t next_ms;
     char cluster[HF_CLUSTER_NAME_SIZE];
     struct hf_recovery recovery;
-    bool is_reserved; /* A class reserves the key. Set only with `alias`. */
-    /* A keyed hash that stands for the key without revealing it. It is ""
-     * unless the caller sees all keys. */
-    char alias[16 + 1]; /* hex digits */
+    bool is_hidden; /* A class hides the key from some clients. */
 };
 
 /*

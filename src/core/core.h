@@ -143,9 +143,8 @@ const char *hf_core_trace(struct hf_core *core);
  */
 struct hf_policy_barrier hf_core_barrier(const struct hf_core *core);
 
-/* Return whether one of the classes reserves the key. */
-bool hf_core_is_reserved(const struct hf_core_classes *classes,
-                         const char *key);
+/* Return whether the key is hidden from a client that no class names. */
+bool hf_core_is_hidden(const struct hf_core_classes *classes, const char *key);
 
 /*
  * Return whether an arbiter of this store issued the request's session id to

@@ -33,6 +33,21 @@ teardown() { arbiter_teardown; }
     lockctl jobs --json | grep -F '"identity":"cert:mallory"'
 }
 
+@test "N34: only the metrics of a reader name a hidden job" {
+    echo '{reserves: [pay/*], allow: [cert:pay1]}' >classes/pay.yaml
+    echo 'reserves: [shop/*]' >classes/shop.yaml
+    echo 'readers: [cert:monitor]' >arbiter.yaml
+    hosts_start pay1 web1 monitor
+    arbiter_stop
+    https_start lock.db "unix:$socket" --config=arbiter.yaml
+    lockctl policy apply
+    for team in shop pay; do exits 1 '' on pay1 lockrun --class=$team --key=$team/job -- false; done
+    scrape() { curl -sS --cacert "$1.pem" --cert "$1.pem" "https://localhost:$port/metrics" >scraped && grep "$2" scraped; }
+    within 30 scrape monitor 'key="pay/job"'
+    scrape web1 'key="shop/job"'
+    lacks scraped pay/job
+}
+
 # forged PID: print a request body which claims that the process PID of this machine is the
 # holder.
 forged() {

@@ -91,13 +91,12 @@ set_class() { declared "$2" >"classes/$1.yaml" && lockctl policy apply; }
     done
 }
 
-@test "a reserved key appears as in the metrics" {
-    set_class pay '{keep_output: true, reserves: [pay/*]}'
-    run lockrun --class pay --key pay/n/bonus --output-on-failure -c 'echo bonus; exit 3'
+@test "a hidden key is named, but its output is not posted" {
+    set_class pay "{keep_output: true, reserves: [pay/*], allow: [unix:$UID]}"
+    run lockrun --class pay --key pay/n/bonus --output-on-failure -c 'echo salary; exit 3'
     notifier_start
-    told '^PROBLEM job reserved-[0-9a-f]{16}: failed$'
-    lacks posted 'bonus|exit 3'
-    within 60 eval "ask GET /metrics | grep $(grep -o 'reserved-[0-9a-f]*' posted)"
+    told '^PROBLEM job pay/n/bonus: .*exit 3'
+    lacks posted salary
 }
 
 @test "300 failures survive a webhook that fails in each way, which fails a check" {

@@ -75,7 +75,9 @@ END
     done
     within 30 reports 'pay/run: overdue'
     [[ $(as games lockctl jobs --json) != *pay/run* ]]
-    within 30 has_metric 'job_failures{key="reserved-'
+    within 30 has_metric 'job_failures{key="pay/run"'
+    as games curl -s --unix-socket "$socket" http://arbiter/metrics >"$D/body"
+    grep -x 'holdfast_hidden_problems 1' "$D/body"
     lacks "$D/body" pay/run
     as daemon lockctl forget pay/run
     [[ $(as games curl -s --unix-socket "$socket" http://arbiter/v1/jobs?states=retired) != *pay/run* ]]

@@ -45,7 +45,7 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     run lockrun --class pay --key pay/secret --expect-every 1h -- false
     lockctl freeze pay/secret --until 1h --reason secret
     within 60 eval 'lockctl jobs --check | grep z/removed'
-    within 30 eval 'ask GET /metrics | grep key=.reserved-'
+    within 30 eval 'ask GET /metrics | grep key=.pay/secret'
     lockctl jobs # waits until the trail has the runs
     browse '#key=m/failed'
     shows '>1 failed, 2 overdue</h1>'
@@ -58,7 +58,7 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     grep -E '<div class="lane"><i class="good"[^>]*left: 0%' "$D/dom"
     shows 'alice asks to force shop/prod/migrate free'
     shows 'cold/ is frozen until'
-    shows 'A job with a reserved key has a problem'
+    shows 'A job with a hidden key has a problem'
     lacks "$D/dom" 'secret|<[bus]>[ahw]|<em>'
     shows '&lt;b&gt;ask&lt;/b&gt;'
 }

@@ -333,22 +333,6 @@ results() { ctl get --prefix '' --keys-only | grep -a /job/; }
     [[ $(lockctl jobs --store="unix:$D/second" t/n/k) == *'t/n/k  failed  not started '* ]]
 }
 
-has_series() { [ "$(ask GET /metrics | grep -o 'job_failures.*{key="reserved-[^}]*' | sort -u | wc -l)" = "$1" ]; }
-
-@test "expected jobs with reserved keys from one commit each get a metric series, the same at all arbiters" {
-    declared 'reserves: [pay/*]' >"$D/classes/pay.yaml"
-    etcd_cluster one 1
-    serve
-    first_epoch
-    curl -sf -Z --parallel-immediate --unix-socket "$socket" -X PUT \
-        -d '{"class":"pay","every_ms":1000}' 'http://arbiter/v1/expected/pay/k[1-20]' >/dev/null
-    within 30 has_series 20
-    grep job_failures "$D/body" >"$D/first"
-    another two
-    socket=$D/two within 30 has_series 20
-    grep job_failures "$D/body" | cmp - "$D/first"
-}
-
 @test "if etcd is full, a key is released without recording the outcome" {
     etcd_cluster one 1
     serve

@@ -44,7 +44,7 @@ static bool add_output(struct poller *poller, const struct hf_job_info *job,
 {
     char output[HF_OUTPUT_SIZE];
 
-    if (!job->has_output || job->is_reserved)
+    if (!job->has_output || job->is_hidden)
         return false;
     jobs_read_output(poller->ctl, job, output);
     tracker_add_output(poller->tracker, finding, output);
@@ -140,12 +140,6 @@ static void see_job(struct poller *poller, enum notify_source source,
     /* The message would change such a key, or lockctl take it for an option. */
     if (strchr(job->last.key, '@') || job->last.key[0] == '-')
         command = phrase_of("lockctl jobs");
-    /* A reserved key is confidential, so tell no more than the metrics do. */
-    if (job->is_reserved) {
-        subject = phrase_of("job reserved-%s", job->alias);
-        text = phrase_of("%s", finding.state);
-        command = phrase_of("lockctl jobs");
-    }
     if (tracker_observe(poller->tracker, &finding) && *outputs_left)
         *outputs_left -= add_output(poller, job, &finding);
 }

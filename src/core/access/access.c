@@ -267,13 +267,24 @@ bool hf_access_may_use_a_class(const struct hf_op *op)
     return op->request->caller.sees_all;
 }
 
-bool hf_core_is_reserved(const struct hf_core_classes *classes, const char *key)
+static bool is_reserved_key(const struct hf_core_classes *classes,
+                            const char *key)
 {
     for (size_t i = 0; i < classes->count; i++) {
         if (hf_names_match(classes->list[i]->reserves, key))
             return true;
     }
     return false;
+}
+
+bool hf_core_is_hidden(const struct hf_core_classes *classes, const char *key)
+{
+    for (size_t i = 0; i < classes->count; i++) {
+        if (!classes->list[i]->allow[0] &&
+            hf_names_match(classes->list[i]->reserves, key))
+            return false;
+    }
+    return is_reserved_key(classes, key);
 }
 
 /* Return the class that keeps `class` from locking the key, or NULL. */
@@ -712,7 +723,7 @@ bool hf_access_allows_forget(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const struct hf_request *request = op->request;
-    bool is_reserved = hf_core_is_reserved(classes, request->key);
+    bool is_reserved = is_reserved_key(classes, request->key);
 
     if (!hf_access_has_valid_key(op))
         return false;

@@ -74,7 +74,7 @@ struct hf_job_status hf_job_status_of(const struct hf_job_situation *situation);
 
 /*
  * Describe a job for people. This sets all of `to`, but leaves `has_output`,
- * `cluster` and `alias` empty.
+ * `cluster` and `is_hidden` empty.
  */
 void hf_job_describe(const struct hf_job *job,
                      const struct hf_job_situation *situation,

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "base/array.h"
-#include "base/hex.h"
 #include "base/words.h"
 #include "core/access/access.h"
 #include "core/cron/cron_expiry.h"
@@ -82,25 +81,17 @@ static bool add_job(struct hf_op *op, const struct hf_job_entry *entry,
 {
     const struct hf_core_options *options = &op->core->options;
     struct hf_jobs_out *out = &op->request->out.jobs;
-    char path[HF_PATH_SIZE];
     struct hf_job_info *info;
     struct hf_job job;
 
-    hf_path_of(path, "job", entry->key);
     if (hf_job_entry_decode(entry, &job) == HF_ERR_NOMEM ||
         !HF_ARRAY_RESERVE(out->items, out->count, op->u.job_list.capacity))
         return false;
     info = &out->items[out->count++];
     hf_job_describe(&job, situation, info);
     info->has_output = entry->has_output && info->state == HF_JOB_FAILED;
-    /* Session ids and grant ids contain hashes with the same secret, but an
-     * alias does not help to forge those, because their input is never a path.
-     */
-    if (op->request->caller.sees_all) {
-        hf_hex_number(hf_siphash(options->session_key_at, path, strlen(path)),
-                      sizeof(info->alias) - 1, info->alias);
-        info->is_reserved = hf_core_is_reserved(op->core->classes, entry->key);
-    }
+    info->is_hidden =
+        options->in_arbiter && hf_core_is_hidden(op->core->classes, entry->key);
     if (options->map)
         memcpy(info->cluster, options->map->name, sizeof(info->cluster));
     return true;
