@@ -124,7 +124,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: '{{ $value }} jobs have problems, which is too many for an alert about each.'
-      description: lockctl jobs --check and the page list them all.
+      description: lockctl jobs --check lists them. Hidden keys get alerts only if Prometheus is a reader.
   - alert: HoldfastWaiverOverdue
     expr: min without (instance) (holdfast_waiver_expires_seconds) <= time()
     labels: {severity: warning}

@@ -2,6 +2,7 @@
 /* Decides whether a client may send a request; see permit.h. */
 #include "arbiter/dispatch/permit.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "arbiter/config/config.h"
@@ -39,6 +40,19 @@ static uint32_t claimed_uid(const struct hf_request *request)
         request->kind == HF_REQUEST_NOT_STARTED)
         return request->in.acquire.holder.uid;
     return 0;
+}
+
+/* Views show the host name of a client on the socket like that of a
+ * certificate. So only root, who can also issue certificates, may choose it. */
+static void replace_claimed_host(struct hf_request *request,
+                                 const struct hf_peer *peer)
+{
+    if (request->kind == HF_REQUEST_ACQUIRE ||
+        request->kind == HF_REQUEST_NOT_STARTED)
+        snprintf(request->in.acquire.holder.host, HF_HOST_SIZE, "%s",
+                 peer->host);
+    else if (request->kind == HF_REQUEST_CRON_SYNC)
+        snprintf(request->in.cron.host, HF_HOST_SIZE, "%s", peer->host);
 }
 
 static enum hf_err check_class(const struct hf_classes *classes,
@@ -127,6 +141,8 @@ int permit_request(const struct arbiter_context *context,
     request->caller.sees_all = identity_is_root(context, peer);
     request->caller.uid =
         peer->kind == HF_PEER_UNIX ? peer->uid : claimed_uid(request);
+    if (peer->kind == HF_PEER_UNIX && !request->caller.sees_all)
+        replace_claimed_host(request, peer);
     if (hf_request_row(request)->sender == HF_SENDER_ROOT &&
         !identity_is_root(context, peer)) {
         (void)hf_error_set(error, HF_ERR_DENIED,

@@ -371,6 +371,7 @@ static void identify_peer(struct hf_conn *conn, const union address *address)
 
     if (address->any.sa_family == AF_UNIX || address->any.sa_family == 0) {
         (void)getsockopt(conn->fd, SOL_SOCKET, SO_PEERCRED, &who, &size);
+        (void)gethostname(conn->peer.host, sizeof(conn->peer.host));
         conn->peer.kind = HF_PEER_UNIX;
     } else {
         conn->peer.kind = conn->tls ? HF_PEER_TLS : HF_PEER_TCP;

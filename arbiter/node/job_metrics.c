@@ -58,7 +58,7 @@ static void print_labels(const struct hf_job_info *job, struct hf_buf *to)
     (void)hf_buf_printf(to, "key=\"%s\",state=\"%s\"", job->last.key,
                         hf_job_state_names[job->state]);
     print_label("cause", job->failures ? job->cause.text : "", to);
-    print_label("host", hf_holder_where(&job->last.who), to);
+    print_label("host", hf_holder_host(&job->last.who), to);
     print_label("program", job->last.who.program, to);
 }
 

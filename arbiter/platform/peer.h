@@ -26,6 +26,7 @@ struct hf_peer {
     /* Use the pid only for logging: the process may have exited, and its number
      * may have been reused. */
     pid_t pid;
+    char host[65]; /* on a Unix socket: the name of this machine */
     /* These names come from the verified client certificate. They are all NULL
      * if the client presented no certificate. */
     const char *spiffe; /* "spiffe://DOMAIN/PATH", or NULL */

@@ -224,7 +224,7 @@ static enum hf_err add_freezes(struct hf_transport *transport, const char *key,
 
         hf_escape_line(out, "frozen   until %s by %s: %s",
                        hf_utc_print_ms(freeze->until_wall_ms, 0).text,
-                       freeze->by, freeze->why);
+                       hf_freeze_author(freeze), freeze->why);
     }
     hf_request_clear(&list);
     return err;

@@ -6,6 +6,8 @@
 #ifndef HF_API_ADMIN_H
 #define HF_API_ADMIN_H
 
+#include <string.h>
+
 #include "api/hold.h"
 
 /* The summary of a force-release: its id, the two people, and the reason. */
@@ -50,6 +52,12 @@ struct hf_freeze {
     /* How many of the arbiter's clusters lack this freeze. */
     uint32_t clusters_without;
 };
+
+/* Return who has set the freeze, for people. */
+static inline const char *hf_freeze_author(const struct hf_freeze *freeze)
+{
+    return strcmp(freeze->by, "unix:0") == 0 ? "root" : freeze->by;
+}
 
 /*
  * The input of the requests about force-releases (struct hf_force). FORCE asks

@@ -368,6 +368,7 @@ static const struct hf_field EXPECT_out[] = {
 const struct hf_field hf_job_info_fields[] = {
     HF_FIELD_AS("key", struct hf_job_info, last.key, TEXT, ALWAYS),
     HF_FIELD_NAMES(struct hf_job_info, state, ALWAYS, hf_job_state_names),
+    JOB_INFO("name", name, TEXT),
     JOB_INFO("cause", cause.text, TEXT),
     JOB_INFO("why", why, TEXT),
     JOB_INFO("failures_in_a_row", failures, U32),
@@ -378,6 +379,7 @@ const struct hf_field hf_job_info_fields[] = {
     JOB_INFO("hidden", is_hidden, BOOL),
     JOB_INFO("cluster", cluster, TEXT),
     JOB_INFO("schedule", schedule, TEXT),
+    JOB_INFO("listing_hosts", listing_hosts, U32),
     JOB_INFO("next_ms", next_ms, I64),
     JOB_INFO("every_ms", due.every_ms, I64),
     JOB_INFO("ok_ms", due.ok_ms, I64),

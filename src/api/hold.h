@@ -134,9 +134,23 @@ struct hf_holder {
 struct hf_holder hf_holder_of_start(const struct hf_job_start *start);
 
 /*
- * Return where the holder runs, for display. For a client on the network this
- * is its identity, such as "cert:web1", and otherwise its host name. The result
- * points into `who`.
+ * Return what people call the host of a client: "web1" for "cert:web1". The
+ * name that the client has `claimed` counts only without an identity, or on the
+ * arbiter's socket, where only root can choose it. Any other identity is
+ * returned whole, so it has a colon, which no bare name has. The result points
+ * into an argument.
+ */
+const char *hf_host_name(const char *identity, const char *claimed);
+
+static inline const char *hf_holder_host(const struct hf_holder *who)
+{
+    return hf_host_name(who->identity, who->host);
+}
+
+/*
+ * Return where the holder runs, for the history. For a client on the network
+ * this is its identity, such as "cert:web1", and otherwise its host name. The
+ * result points into `who`.
  */
 const char *hf_holder_where(const struct hf_holder *who);
 

@@ -84,7 +84,7 @@ enum {
 struct hf_recovery {
     int64_t at_ms; /* the success, by the service's clock, in ms since 1970 */
     struct hf_cause cause;
-    char host[64]; /* as from hf_holder_where, but escaped and cut */
+    char host[64]; /* as from hf_holder_host, but escaped and cut */
 };
 
 /* One job in the answer to JOB_LIST. */
@@ -101,12 +101,28 @@ struct hf_job_info {
     bool has_output;       /* OUTPUT_SHOW has the output of the last run. */
     struct hf_due due;
     char schedule[HF_SCHEDULE_SIZE]; /* "" unless it is watched */
+    /* How many hosts that are not silent have its line. A host counts once for
+     * each of its users that has the line. */
+    uint32_t listing_hosts;
     /* The next scheduled time that no period or freeze skips, or 0. */
     int64_t next_ms;
     char cluster[HF_CLUSTER_NAME_SIZE];
     struct hf_recovery recovery;
     bool is_hidden; /* A class hides the key from some clients. */
+    /* See hf_job_name. It is "" unless the key is below local/IDENTITY/. */
+    char name[HF_KEY_SEGMENT_MAX + sizeof(" on ") + HF_KEY_SEGMENT_MAX];
 };
+
+/*
+ * Return what people call a job: "clean-tmp on web1" if it belongs to one
+ * client, and otherwise its key, which never has a blank. Several jobs of a
+ * host can have the same name. The result points into `job`, and is not
+ * escaped.
+ */
+static inline const char *hf_job_name(const struct hf_job_info *job)
+{
+    return job->name[0] ? job->name : job->last.key;
+}
 
 /*
  * The input of JOB_LIST, whose `key` is a prefix or, with `exact_key`, the name

@@ -368,6 +368,25 @@ unsigned hf_key_slot(const char *key)
     return *at || slot > HF_SLOTS_MAX ? 0 : slot;
 }
 
+void hf_key_base_name(const char *key, char to[HF_KEY_SEGMENT_MAX + 1])
+{
+    char job[HF_KEY_SIZE];
+    const char *last;
+    char *hash;
+
+    snprintf(job, sizeof(job), "%s", key);
+    if (hf_key_slot(job))
+        *strrchr(job, '/') = '\0';
+    hash = job + hf_key_command_size(job);
+    /* A person may call a job line-items. */
+    if (*hash && strspn(hash + strlen(LINE_SEGMENT), "0123456789abcdef") ==
+                     HF_KEY_HASH_SIZE - 1)
+        *hash = '\0';
+    last = strrchr(job, '/');
+    snprintf(to, HF_KEY_SEGMENT_MAX + 1, "%.*s", HF_KEY_SEGMENT_MAX,
+             last ? last + 1 : job);
+}
+
 unsigned hf_key_slot_of(const char *key, const char *of)
 {
     size_t size = strlen(of);

@@ -101,6 +101,10 @@ bool hf_key_is_of_other(const char *key, const char *identity);
  */
 size_t hf_key_command_size(const char *key);
 
+/* Write the last segment of a valid key, apart from its slot and the hash of
+ * its arguments. */
+void hf_key_base_name(const char *key, char to[HF_KEY_SEGMENT_MAX + 1]);
+
 /*
  * Return the length of the key's namespace: its first two segments, or only the
  * first if the key has just two.

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/words.h"
+
 #include "api/fields.h"
 
 #define HF_REQUEST(name, op, method, path, sender, effect, route, priority,    \
@@ -308,16 +310,27 @@ struct hf_holder hf_holder_of_start(const struct hf_job_start *start)
     return who;
 }
 
-const char *hf_holder_where(const struct hf_holder *who)
+const char *hf_host_name(const char *identity, const char *claimed)
 {
-    /* Use the host name that the client claims only if the client is on the
-     * Unix socket, or has no identity. For a client on the socket, do not use a
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyz"
+                                "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+
+    if (hf_begins_with(identity, "cert:")) {
+        const char *name = identity + strlen("cert:");
+
+        return *name && !name[strspn(name, plain)] ? name : identity;
+    }
+    /* For a client on the socket, do not use a
      * name that contains a colon: identities such as "cert:web1" have that
      * form, so the client could pose as another client. */
-    bool is_on_socket = strncmp(who->identity, "unix:", strlen("unix:")) == 0 &&
-                        !strchr(who->host, ':');
+    if (hf_begins_with(identity, "unix:") && !strchr(claimed, ':'))
+        return claimed;
+    return *identity ? identity : claimed;
+}
 
-    return !who->identity[0] || is_on_socket ? who->host : who->identity;
+const char *hf_holder_where(const struct hf_holder *who)
+{
+    return hf_holder_host(who) == who->host ? who->host : who->identity;
 }
 
 bool hf_holder_is_workload(const struct hf_holder *who)

@@ -99,7 +99,7 @@ static void handle_busy(struct hf_lock *lock)
         (void)hf_error_set(
             &error, HF_ERR_BUSY, "%s is taken by %s (pid %u) on %s",
             lock->want.key, blockers->infos->who.program,
-            blockers->infos->who.pid, hf_holder_where(&blockers->infos->who));
+            blockers->infos->who.pid, hf_holder_host(&blockers->infos->who));
     else
         (void)hf_error_set(&error, HF_ERR_BUSY, "%s is taken", lock->want.key);
     finish(lock, &error);

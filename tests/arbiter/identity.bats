@@ -19,7 +19,8 @@ teardown() { arbiter_teardown; }
     api mallory locks/pay/ledger -d '{"host":"web1","pid":4242,"program":"payroll"}' >grant
     api mallory locks/pay/other -d '{"identity":"cert:web1"}' | grep -F '"status":400'
     lockaudit tail --once --sink=trail.db
-    for view in 'lockctl ls' 'lockctl ls --json' 'lockctl show pay/ledger' \
+    lockctl ls | grep -E '^pay/ledger .* mallory +4242 '
+    for view in 'lockctl ls --json' 'lockctl show pay/ledger' \
         'lockctl history pay/ledger' 'lockaudit export --sink=trail.db' \
         'lockaudit who pay/ledger --sink=trail.db' 'lockaudit who pay/ledger --json'; do
         run $view
@@ -27,8 +28,6 @@ teardown() { arbiter_teardown; }
         [[ $output == *cert:mallory* && $output != *'on web1'* ]]
     done
     exits 75 ') on mallory since' on web1 lockrun -n --key=pay/ledger -- true
-    curl -sS --unix-socket "$socket" http://a/v1/locks/pay/local -d '{"host":"mallory"}' | grep token
-    exits 75 ") on the arbiter's machine mallory since" on web1 lockrun -n --key=pay/local -- true
     api mallory "locks/pay/ledger?token=$(member token <grant)&outcome=exit" -X DELETE
     lockctl jobs --json | grep -F '"identity":"cert:mallory"'
 }
@@ -36,13 +35,14 @@ teardown() { arbiter_teardown; }
 @test "N34: only the metrics of a reader name a hidden job" {
     echo '{reserves: [pay/*], allow: [cert:pay1]}' >classes/pay.yaml
     echo 'reserves: [shop/*]' >classes/shop.yaml
-    echo 'readers: [cert:monitor]' >arbiter.yaml
     hosts_start pay1 web1 monitor
     arbiter_stop
-    https_start lock.db "unix:$socket" --config=arbiter.yaml
+    echo 'readers: [cert:monitor]' >arbiter.yaml
+    arbiter_run --store="sqlite:$D/state/lock.db" --classes=classes --config=arbiter.yaml \
+        --listen="unix:$socket,https:127.0.0.1:$port" --address="localhost:$port"
     lockctl policy apply
     for team in shop pay; do exits 1 '' on pay1 lockrun --class=$team --key=$team/job -- false; done
-    scrape() { curl -sS --cacert "$1.pem" --cert "$1.pem" "https://localhost:$port/metrics" >scraped && grep "$2" scraped; }
+    scrape() { curl -sSk --cert "$1.pem" "https://localhost:$port/metrics" >scraped && grep "$2" scraped; }
     within 30 scrape monitor 'key="pay/job"'
     scrape web1 'key="shop/job"'
     lacks scraped pay/job
@@ -87,13 +87,23 @@ forged() {
 
 @test "a user of another host is not called by the name that its uid has here" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
-    arbiter_start
-    chmod 755 "$D"
-    as daemon curl -fsS --unix-socket "$socket" http://localhost/v1/locks/t/n/k -d '{"host":"s2"}'
+    hosts_start s2
+    api s2 locks/t/n/k -d '{"host":"s2","uid":1}' | grep token
     for view in ls 'show t/n/k' history; do
-        HOLDFAST_STORE=unix:$socket within 30 exits 0 s2 lockctl $view
+        within 30 exits 0 s2 lockctl $view
         [[ $output != *daemon* ]]
     done
+}
+
+@test "a user on the socket cannot pose as a host" {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    echo 'allow: [unix:daemon, cert:web1]' >classes/default.yaml
+    hosts_start web1
+    chmod 755 "$D"
+    as daemon curl -fsS --unix-socket "$socket" http://a/v1/locks/t/n/k -d '{"host":"web1"}'
+    as daemon curl -fsS --unix-socket "$socket" http://a/v1/not-started/local/unix:1/m/x -d '{"host":"web1"}'
+    exits 75 ") on $HOSTNAME since" on web1 lockrun -n --key=t/n/k -- true
+    exits 1 "x on $HOSTNAME: " lockctl jobs --check
 }
 
 @test "the message about another host's job has names, and no hash or pid namespace" {

@@ -36,7 +36,7 @@ teardown() { arbiter_teardown; }
     has_crontab web1 '0 3 * * * root certbot renew'
     exits 64 'the line has no name; end it with "# job: NAME", or' fires web1 'touch ran'
     [ ! -e ran ]
-    exits 1 'cert:web1: /etc/cron.d/app:3: lockrun refuses this line' operator jobs --check
+    exits 1 'web1: /etc/cron.d/app:3: lockrun refuses this line' operator jobs --check
 }
 
 @test "N04: the steps of a rename run the line once" {
@@ -56,7 +56,20 @@ teardown() { arbiter_teardown; }
     OPTIONS='--class=default --once-per=day'
     for host in web1 web2; do fires $host 'hostname >>ran # job: clean'; done
     runs_are web1 web2
-    [ "$(operator jobs clean | grep -c '^local/cert:web./.*/0/default/cron/clean ')" = 2 ]
+    [ "$(operator jobs clean | grep -c '^clean on web. ')" = 2 ]
+    exits 64 'may mean clean on web1 or clean on web2' operator history clean
+    exits 0 'local/cert:web2/' at web2 lockctl forget --dry-run clean
+    exits 0 'local/cert:web1/' at web2 lockctl show 'clean on web1'
+    [ "$(operator jobs 'clean on web1' | grep -c '^clean on ')" = 1 ]
+    lockrun --key=clean -- true
+    exits 64 'no job is known as clean on web3' operator forget 'clean on web3'
+}
+
+@test "N36: the table shows how many hosts list a job" {
+    has_crontab web1 '0 3 * * * root true # job: one' '0 3 * * * root true # job: both'
+    has_crontab web2 '0 3 * * * root true # job: both'
+    operator jobs | grep -E '^shop/prod/one .* 0 3 \* \* \* +1$'
+    operator jobs | grep -E '^shop/prod/both .* 0 3 \* \* \* +2$'
 }
 
 @test "two lines with the same inner lock, as convert advises, do not overlap on two hosts" {

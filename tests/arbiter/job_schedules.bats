@@ -217,7 +217,7 @@ teardown() { arbiter_teardown; }
     file no-user '0 3 * * * /bin/true now # job: no-user'
     file bad-hour '0 24 * * * root true # job: hour' '0 3 * * * root true # job: bad-hour'
     syncs web1
-    exits 1 'cert:web1: 2 problems, such as /etc/cron.d/no-user:3: its user does not exist' operator jobs --check
+    exits 1 'web1: 2 problems, such as /etc/cron.d/no-user:3: its user does not exist' operator jobs --check
     run at web1 lockctl doctor
     for name in no-newline shop.cron writable no-user bad-hour; do grep "/$name:3: " <<<"$output"; done
     it_is 1 03:10
@@ -236,7 +236,7 @@ teardown() { arbiter_teardown; }
     cp /usr/share/zoneinfo/Asia/Tokyo web2/etc/localtime
     syncs web2
     it_is 1 04:54
-    exits 1 'cert:web1 has "@daily" at UTC+00:00 as root, but cert:web2 has "0 00 * * *" at UTC+09:00' \
+    exits 1 'web1 has "@daily" at UTC+00:00 as root, but web2 has "0 00 * * *" at UTC+09:00' \
         operator jobs --check report
 }
 
@@ -270,10 +270,10 @@ teardown() { arbiter_teardown; }
     fires web1 "$line"
     for options in "$FLEET --max-runn=secret" --class=$CLASS '--class=secret' "$FLEET --ttl=1d" ''; do
         OPTIONS=$options has_crontab web1 '0 3 * * * root dump -psecret # job: dump'
-        exits 1 'cert:web1: /etc/cron.d/app:3: lockrun refuses this line' operator jobs --check
+        exits 1 'web1: /etc/cron.d/app:3: lockrun refuses this line' operator jobs --check
     done
     OPTIONS=--class=batch has_crontab web1 '0 3 * * * root dump' '0 4 * * * root load'
-    exits 1 'cert:web1: 2 problems, such as /etc/cron.d/app:3' operator jobs --check
+    exits 1 'web1: 2 problems, such as /etc/cron.d/app:3' operator jobs --check
     has_crontab web1 '0 3 * * * root dump secret # job: dump' '0 4 * * * root load # job: dump'
     exits 1 'app:4: its name is also that of another command' operator jobs --check
     has_crontab web1 '0 3 * * * root A=secret dump secret'

@@ -63,7 +63,7 @@ job_ends_well() {
     exits 0 'web1 is enrolled until 20' joins web1 - <<<"$line"
     grep -x 'log: none' web1/holdfast.yaml
     [ "$(ls web1 | xargs)" = 'holdfast.yaml web1.pem' ]
-    at web1 lockrun --key=t/k -- lockctl ls | grep cert:web1
+    at web1 lockrun --key=t/k -- lockctl ls --json | grep cert:web1
     openssl verify -purpose sslclient -CAfile state/tls/authority.pem web1/web1.pem
     run openssl verify -purpose sslserver -CAfile state/tls/authority.pem web1/web1.pem
     [ "$status" != 0 ]

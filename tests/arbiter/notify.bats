@@ -28,7 +28,7 @@ teardown() {
     arbiter_teardown
 }
 
-is_elected() { lockctl ls | grep "$LOCK"; }
+is_elected() { lockctl ls "$LOCK" | grep "$LOCK"; }
 set_class() { declared "$2" >"classes/$1.yaml" && lockctl policy apply; }
 
 @test "the guide's steps for the chat work after the numbered steps of arbiter(8)" {

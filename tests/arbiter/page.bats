@@ -77,6 +77,26 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     shows '>1 failed</h1>'
 }
 
+@test "the page names jobs and hosts for people, and leaves out the notifier's lock" {
+    http_start
+    ask POST /v1/not-started/local/unix:$UID/m/0/default/cron/clean '{"status":127,"host":"s1"}'
+    answers 201 POST /v1/locks/local/holdfast:servers/notify '{"ttl_ms":600000}'
+    lockctl freeze cold/ --until 1h --reason test
+    browse
+    [ "$(job_rows)" = 'clean on s1' ]
+    lacks "$D/dom" 'unix:0|notify'
+    [ -z "$(lockctl ls)" ]
+}
+
+@test "the jobs of the fleet come before hundreds of the hosts' own" {
+    http_start
+    curl -sf --unix-socket "$socket" -X PUT -d '{"every_ms":9000000}' \
+        "http://arbiter/v1/expected/local/unix:$UID/k[100-299]" http://arbiter/v1/expected/shop/backup >/dev/null
+    browse
+    [[ $(job_rows) == 'shop/backup k100 on '* ]]
+    shows '100 more'
+}
+
 @test "L24: the page names a dead server" {
     echo 'arbiters: [127.0.0.1:1, localhost:2]' >"$D/arbiter.yaml"
     http_start --config="$D/arbiter.yaml" --address=127.0.0.1:1

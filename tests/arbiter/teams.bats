@@ -30,7 +30,7 @@ pauses() { as "$1" "${clock[@]}" lockctl freeze "$2" --until=1h --reason=test; }
     operator policy apply
     exits 78 'set "scope: fleet" in that class' fires pay2 'hostname >>ran # job: settle'
     has_crontab pay2 '0 3 * * * root true # job: settle'
-    exits 1 'cert:pay2: /etc/cron.d/app:3: lockrun refuses' operator jobs --check
+    exits 1 'pay2: /etc/cron.d/app:3: lockrun refuses' operator jobs --check
     exits 1 'scope: fleet' at pay2 lockctl doctor
     runs_are pay1
 }
@@ -96,7 +96,7 @@ pauses() { as "$1" "${clock[@]}" lockctl freeze "$2" --until=1h --reason=test; }
     OPTIONS=--class=default exits 1 '' fires web1 'false # job: clean'
     api web2 not-started/ops/dump -f -d '{"class":"batch"}'
     for host in web1 web2; do exits 77 'is no operator of this job' at $host lockctl forget ops/dump; done
-    exits 77 '' at web2 lockctl forget "$(operator jobs | grep -m1 -o '^local/\S*/clean')"
+    exits 77 '' at web2 lockctl forget 'clean on web1'
     exits 0 forgot at web1 lockctl forget clean
     exits 1 'ops/dump' operator jobs --check
 }

@@ -54,7 +54,7 @@ revision() {
     has_run 1
     line on web1
     has_run 2
-    exits 0 cert:web1 at first lockctl jobs
+    exits 0 ' web1 ' at first lockctl jobs
 }
 
 @test "a duplicate says so on a terminal" {

@@ -28,7 +28,7 @@
 #include "cmd/lockctl/read/refused.h"
 
 static const struct table_column columns[] = {
-    {.title = "KEY", .folds = true},
+    {.title = "JOB", .folds = true},
     {.title = "STATE"},
     {.title = "OUTCOME", .drop = 5},
     {.title = "AGO", .is_right = true},
@@ -40,6 +40,7 @@ static const struct table_column columns[] = {
     {.title = "HOST", .drop = 2},
     {.title = "NEXT"},
     {.title = "SCHEDULE", .drop = 3},
+    {.title = "HOSTS", .is_right = true, .drop = 2},
     {.title = "USER", .drop = 6},
     {.title = "PROGRAMS", .drop = 1},
     {.title = "CRONTAB", .drop = 7},
@@ -229,8 +230,11 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
         shows_current ? &current : &job->info.last.who;
     const struct hf_result *result = &job->info.last.result;
     struct hf_job_totals sum = count_runs(&listing->history, job);
+    /* The name of a host's own job already says where it runs. */
+    bool names_hosts = hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS) &&
+                       !job->info.name[0];
 
-    table_add(table, key);
+    table_add(table, hf_job_name(&job->info));
     table_add(table, hf_job_state_names[job->info.state]);
     table_add(table, job->info.failures ? job->info.cause.text : "");
     table_add(table,
@@ -244,12 +248,11 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
     add_count(table, sum.failures);
     add_count(table, refused_find(&listing->refused, key, job->owner)->refused);
     add_count(table, sum.gave_up);
-    table_add(table, hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS)
-                         ? hf_holder_where(who)
-                         : "");
+    table_add(table, names_hosts ? hf_holder_host(who) : "");
     table_add(table, print_next(job->info.next_ms, now_ms(ctl)).text);
     table_addf(table, "%.*s%s", SCHEDULE_SHOWN, job->info.schedule,
                strlen(job->info.schedule) > SCHEDULE_SHOWN ? "..." : "");
+    add_count(table, names_hosts ? job->info.listing_hosts : 0);
     table_add(table, who->since_wall_ms || job->owner
                          ? hf_user_name_on(who->uid, who->host).text
                          : "");
@@ -287,7 +290,7 @@ static void print_problem(struct lockctl *ctl, const struct listing *listing,
         owner = phrase_of("; only user %s can forget it",
                           hf_user_name(job->owner).text);
     hf_escape_line(
-        &ctl->out, "%s: %s%s%s%s%s", job->info.last.key, job->info.why,
+        &ctl->out, "%s: %s%s%s%s%s", hf_job_name(&job->info), job->info.why,
         describe_run(job->info.failures ? ":" : "; last run:",
                      job->info.last.who)
             .text,
@@ -354,12 +357,13 @@ static size_t print_hosts(struct lockctl *ctl,
             continue;
         if (!host->is_silent)
             hf_escape_line(&ctl->out, "%s: %s (see lockctl doctor there)",
-                           jobs_host_name(host), host->problem);
+                           hf_host_name(host->identity, host->host),
+                           host->problem);
         else if (!ctl->options.is_check)
             hf_escape_line(&ctl->out,
                            "%s: silent, last seen %s ago; is the host up, and "
                            "its cron running?",
-                           jobs_host_name(host),
+                           hf_host_name(host->identity, host->host),
                            age_print(now_ms(ctl) - host->seen_ms).text);
     }
     return problems;
@@ -514,7 +518,8 @@ static int print_jobs(struct lockctl *ctl, struct listing *listing)
 static enum hf_err read_named_jobs(struct lockctl *ctl, struct listing *listing,
                                    struct hf_error *error)
 {
-    const struct job_query query = {.search = listing->operand,
+    const struct phrase name = job_without_host(listing->operand);
+    const struct job_query query = {.search = name.text,
                                     .wants_past = wants_counts(ctl)};
     struct history *history = &listing->history;
 
@@ -557,7 +562,7 @@ static int list_jobs(struct lockctl *ctl, struct listing *listing)
     struct user_jobs model;
     struct hf_error error;
 
-    if (operand_keys(ctl, listing->operand, listing->key,
+    if (operand_keys(ctl, job_without_host(listing->operand).text, listing->key,
                      &listing->history.is_exact_key, &error) ||
         lockctl_open(ctl, true, &error) ||
         read_wanted_jobs(ctl, listing, &error))

@@ -95,7 +95,7 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
         table_add(&table, name_of(freeze->prefix));
         table_add(&table, time_print(freeze->since_wall_ms).text);
         table_add(&table, time_print(freeze->until_wall_ms).text);
-        table_add(&table, freeze->by);
+        table_add(&table, hf_freeze_author(freeze));
         table_add(&table, freeze->why);
     }
     table_finish(&table, terminal_width(), &ctl->out);
@@ -115,8 +115,8 @@ bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
             last = &list.out.freezes.items[i];
     if (last)
         (void)hf_buf_printf(to, "frozen until %s by %s (%s); ",
-                            time_print(last->until_wall_ms).text, last->by,
-                            last->why);
+                            time_print(last->until_wall_ms).text,
+                            hf_freeze_author(last), last->why);
     hf_request_clear(&list);
     return last != NULL;
 }

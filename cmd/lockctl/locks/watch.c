@@ -84,7 +84,7 @@ static void add_text(const struct watching *watching,
         if (hf_is_hold(info))
             add_piece(&line, width, "token ",
                       phrase_of("%" PRIu64, info->token).text);
-        add_piece(&line, width, "", hf_holder_where(&info->who));
+        add_piece(&line, width, "", hf_holder_host(&info->who));
         add_piece(&line, width, "", info->who.program);
         add_piece(&line, width, "",
                   info->who.mode == HF_SHARED ? "shared" : "");

@@ -104,11 +104,11 @@ static struct phrase describe_job(const struct hf_job_info *job,
                          job->recovery.cause.text, job->recovery.host);
     if (force)
         return phrase_of("%s on %s; %s and %s have forced this lock: %s",
-                         job->why, hf_holder_where(&job->last.who),
+                         job->why, hf_holder_host(&job->last.who),
                          force->approval.asked_by, force->approval.approved_by,
                          force->approval.reason);
     if (job->failures)
-        return phrase_of("%s on %s", job->why, hf_holder_where(&job->last.who));
+        return phrase_of("%s on %s", job->why, hf_holder_host(&job->last.who));
     return phrase_of("%s", job->why);
 }
 
@@ -184,8 +184,9 @@ static enum hf_err read_jobs(struct poller *poller, enum notify_source source,
 
 static void see_host(struct poller *poller, const struct hf_cron_host *host)
 {
-    struct phrase subject = phrase_of(
-        "%s %s", host->is_silent ? "host" : "crontab of", jobs_host_name(host));
+    struct phrase subject =
+        phrase_of("%s %s", host->is_silent ? "host" : "crontab of",
+                  hf_host_name(host->identity, host->host));
     struct phrase silence =
         phrase_of("silent for %s; check that it is up, and that cron runs",
                   hf_age_print(wall_ms(poller) - host->seen_ms).text);

@@ -147,7 +147,7 @@ void holder_add_cells(struct table *table, const struct hf_holder *who)
         table_addf(table, "%" PRIu32, who->pid);
         table_addf(table, "%" PRIu32, who->uid);
     } else {
-        table_add(table, hf_holder_where(who));
+        table_add(table, hf_holder_host(who));
         table_addf(table, "%" PRIu32, who->pid);
         table_add(table, hf_user_name_on(who->uid, who->host).text);
     }

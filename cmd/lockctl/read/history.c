@@ -569,7 +569,7 @@ struct phrase history_describe(const struct hf_holder *who)
         "%s, started by %s on %s at %s%s",
         who->program[0] ? who->program : "a program",
         hf_user_name_on(who->uid, who->host).text,
-        *hf_holder_where(who) ? hf_holder_where(who) : "an unknown host",
+        *hf_holder_host(who) ? hf_holder_host(who) : "an unknown host",
         time_print(who->since_wall_ms).text,
         who->pid ? phrase_of(" (pid %" PRIu32 ")", who->pid).text : "");
 }

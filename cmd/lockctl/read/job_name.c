@@ -23,14 +23,19 @@ static struct phrase without_slot(const char *key)
 
 struct phrase job_name_of(const char *key)
 {
-    struct phrase job = without_slot(key);
-    char *hash = job.text + hf_key_command_size(job.text);
+    struct phrase name;
 
-    /* A person may call a job line-items. */
-    if (*hash && strspn(hash + strlen("/line-"), "0123456789abcdef") ==
-                     HF_KEY_HASH_SIZE - 1)
-        *hash = '\0';
-    return phrase_of("%s", basename(job.text));
+    hf_key_base_name(key, name.text);
+    return name;
+}
+
+struct phrase job_without_host(const char *operand)
+{
+    const char *host = job_is_name(operand) ? strstr(operand, " on ") : NULL;
+
+    return host && host != operand
+               ? phrase_of("%.*s", (int)(host - operand), operand)
+               : phrase_of("%s", operand);
 }
 
 bool job_is_name(const char *operand)
@@ -55,7 +60,8 @@ static int rate(const struct hf_job_info *job, const char *name)
 {
     bool is_retired = job->state == HF_JOB_RETIRED;
 
-    if (strcmp(job_name_of(job->last.key).text, name) == 0)
+    if (strcmp(job_name_of(job->last.key).text, name) == 0 ||
+        strcmp(job->name, name) == 0)
         return is_retired ? 2 : 3;
     return !is_retired && (runs_program(job->last.who.program, name) ||
                            runs_program(job->running.program, name));
@@ -79,17 +85,57 @@ void jobs_keep_named(struct history_jobs *jobs, const char *name)
     jobs->count = kept;
 }
 
+/* If this host has a job of its own among `jobs`, drops those of other hosts.
+ * The store must be closed. */
+static void prefer_own(struct lockctl *ctl, struct history_jobs *jobs)
+{
+    char own[HF_KEY_SIZE];
+    struct hf_error ignored;
+    bool has_own = false;
+    size_t kept = 0;
+    size_t size;
+
+    /* The key of any command begins with local/IDENTITY/MACHINE. */
+    if (jobs->count < 2 || operand_key(ctl, "/any", own, &ignored) ||
+        !hf_key_is_of_other(own, "nobody"))
+        return;
+    size = hf_key_namespace_size(own);
+    size += 1 + strcspn(own + size + 1, "/");
+    own[size] = '\0';
+    for (size_t i = 0; i < jobs->count; i++)
+        has_own |= hf_key_is_below(jobs->list[i].info.last.key, own);
+    if (!has_own)
+        return;
+    for (size_t i = 0; i < jobs->count; i++) {
+        const struct hf_job_info *job = &jobs->list[i].info;
+
+        if (!job->name[0] || hf_key_is_below(job->last.key, own))
+            jobs->list[kept++] = jobs->list[i];
+    }
+    jobs->count = kept;
+}
+
 static enum hf_err choose_key(const struct history_jobs *jobs, const char *name,
                               char key[HF_KEY_SIZE], struct hf_error *error)
 {
+    if (!jobs->count && strchr(name, ' '))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "no job is known as %s; lockctl jobs lists them",
+                            name);
     for (size_t i = 0; i < jobs->count; i++) {
-        struct phrase found = without_slot(jobs->list[i].info.last.key);
+        const struct hf_job_info *job = &jobs->list[i].info;
+        struct phrase found = without_slot(job->last.key);
 
-        if (i > 0 && strcmp(key, found.text) != 0)
-            return hf_error_set(error, HF_ERR_USAGE,
-                                "%s may mean %s or %s; give the whole key, as "
-                                "lockctl jobs %s lists it",
-                                name, key, found.text, name);
+        if (i > 0 && strcmp(key, found.text) != 0) {
+            const char *first = hf_job_name(&jobs->list->info);
+            bool names_differ = job->name[0] && strcmp(first, job->name) != 0;
+
+            return hf_error_set(
+                error, HF_ERR_USAGE,
+                "%s may mean %s or %s; give one of these as one argument", name,
+                names_differ ? first : key,
+                names_differ ? job->name : found.text);
+        }
         memcpy(key, found.text, strlen(found.text) + 1);
     }
     return HF_ERR_OK;
@@ -99,9 +145,10 @@ enum hf_err job_operand(struct lockctl *ctl, const char *operand,
                         char key[HF_KEY_SIZE], bool *is_exact_key,
                         struct hf_error *error)
 {
+    const struct phrase name = job_without_host(operand);
     const struct job_query query = {.states = hf_job_all_states,
-                                    .search = operand};
-    enum hf_err err = operand_keys(ctl, operand, key, is_exact_key, error);
+                                    .search = name.text};
+    enum hf_err err = operand_keys(ctl, name.text, key, is_exact_key, error);
     struct history history = {.key = ""};
     struct hf_jobs_out summary;
 
@@ -113,8 +160,9 @@ enum hf_err job_operand(struct lockctl *ctl, const char *operand,
     if (!err)
         err = jobs_read(ctl, &query, &history, &summary, error);
     lockctl_close(ctl);
-    ctl->is_quiet = false;
     jobs_keep_named(&history.jobs, operand);
+    prefer_own(ctl, &history.jobs);
+    ctl->is_quiet = false;
     if (!err)
         err = choose_key(&history.jobs, operand, key, error);
     history_clear(&history);

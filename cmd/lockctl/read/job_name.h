@@ -9,6 +9,10 @@
  * arguments. */
 struct phrase job_name_of(const char *key);
 
+/* Returns NAME for the operand "NAME on HOST", and any other operand as it is.
+ */
+struct phrase job_without_host(const char *operand);
+
 /* Whether an operand is a name, and neither a key, a prefix nor a path. */
 bool job_is_name(const char *operand);
 
@@ -17,9 +21,10 @@ bool job_is_name(const char *operand);
 void jobs_keep_named(struct history_jobs *jobs, const char *name);
 
 /*
- * Like operand_keys, but a name means the one job that has it. If none has, the
- * key is local/default/NAME. The store must be closed. Errors: those of
- * jobs_read; USAGE, also if several jobs have the name.
+ * Like operand_keys, but a name means the one job that has it, and this host's
+ * own rather than those of other hosts. If none has, the key is
+ * local/default/NAME. The store must be closed. Errors: those of jobs_read;
+ * USAGE, also if several jobs have the name.
  */
 enum hf_err job_operand(struct lockctl *ctl, const char *operand,
                         char key[HF_KEY_SIZE], bool *is_exact_key,

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/escape.h"
-#include "base/words.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/read/other_users.h"
@@ -182,11 +181,4 @@ enum hf_err jobs_read_hosts(struct lockctl *ctl, bool only_troubled,
     }
     *to = all.out.cron_hosts;
     return err;
-}
-
-const char *jobs_host_name(const struct hf_cron_host *host)
-{
-    return host->identity[0] && !hf_begins_with(host->identity, "unix:")
-               ? host->identity
-               : host->host;
 }

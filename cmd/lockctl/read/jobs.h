@@ -38,8 +38,4 @@ enum hf_err jobs_read_hosts(struct lockctl *ctl, bool only_troubled,
                             struct hf_cron_hosts_out *to,
                             struct hf_error *error);
 
-/* Returns what people call the host: its identity, or on a socket its name. It
- * points into `host`. */
-const char *jobs_host_name(const struct hf_cron_host *host);
-
 #endif

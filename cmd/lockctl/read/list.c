@@ -80,6 +80,10 @@ static enum hf_err make_lines(struct list *list, struct hf_error *error)
         const struct hf_hold_info *info = &from->infos[i];
         size_t at;
 
+        /* The notifier's lock is listed only for whoever asks for it. */
+        if (strcmp(info->key, HF_NOTIFY_KEY) == 0 &&
+            strcmp(list->request.key, HF_NOTIFY_KEY) != 0)
+            continue;
         if (i == 0 || strcmp(info->key, from->infos[i - 1].key) != 0 ||
             (list->has_several_users &&
              info->who.uid != from->infos[i - 1].who.uid))

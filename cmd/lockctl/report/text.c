@@ -172,10 +172,10 @@ static void add_job(struct table *table, const struct hf_holder *who)
 {
     char text[HF_PROGRAM_SIZE + HF_IDENTITY_SIZE + 4] = "-";
 
-    if (who && (who->program[0] || *hf_holder_where(who)))
+    if (who && (who->program[0] || *hf_holder_host(who)))
         snprintf(text, sizeof(text), "%s%s%s", basename(who->program),
-                 who->program[0] && *hf_holder_where(who) ? " on " : "",
-                 hf_holder_where(who));
+                 who->program[0] && *hf_holder_host(who) ? " on " : "",
+                 hf_holder_host(who));
     table_add(table, text);
 }
 

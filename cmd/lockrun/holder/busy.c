@@ -10,7 +10,6 @@
 
 #include "base/duration.h"
 #include "base/proc.h"
-#include "base/words.h"
 #include "cli/date.h"
 #include "cli/user.h"
 #include "process/proc.h"
@@ -69,28 +68,6 @@ static bool is_on_this_host(const struct hf_hold_info *info)
            strcmp(info->who.host, here.nodename) == 0;
 }
 
-/*
- * Appends the holder's host. A host that has a certificate from `lockctl host
- * enroll` is shown with the name in that certificate.
- *
- * A holder that connects through the Unix socket of the arbiter runs on the
- * arbiter's machine. Its host name is only what it reports itself, so it could
- * pose as another host. To show where it really runs, we put "the arbiter's
- * machine" before that name, unless the holder runs on our own host
- * (`is_local`).
- */
-static void add_host(const struct hf_holder *who, bool is_local,
-                     struct hf_buf *to)
-{
-    const char *where = hf_holder_where(who);
-
-    if (where == who->identity && hf_begins_with(where, "cert:"))
-        where += strlen("cert:");
-    else if (!is_local && hf_begins_with(who->identity, "unix:"))
-        (void)hf_buf_add_str(to, "the arbiter's machine ");
-    (void)hf_buf_add_str(to, *where ? where : "(no name)");
-}
-
 void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
                    struct hf_buf *to)
 {
@@ -106,8 +83,9 @@ void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
      * other uid may belong to a different user on the holder's host. */
     if (is_local || who->uid == 0)
         (void)hf_buf_printf(to, ", user %s", hf_user_name(who->uid).text);
-    (void)hf_buf_add_str(to, ") on ");
-    add_host(who, is_local, to);
+    (void)hf_buf_printf(to, ") on %s",
+                        *hf_holder_host(who) ? hf_holder_host(who)
+                                             : "(no name)");
     add_since(info, sys, to);
     if (who->note[0])
         (void)hf_buf_printf(to, ", note \"%s\"", who->note);

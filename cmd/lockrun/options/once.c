@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/words.h"
 #include "cli/date.h"
 #include "client/job/period.h"
 
@@ -98,10 +97,7 @@ void once_describe_duplicate(const struct lockrun_options *options,
 {
     const struct hf_holder who =
         once_earlier_run(answer, (struct hf_wall){0}).who;
-    const char *where = hf_holder_where(&who);
 
-    if (where == who.identity && hf_begins_with(where, "cert:"))
-        where += strlen("cert:");
     if (run->period_ms)
         (void)hf_buf_printf(
             to, "has had its run (once per %s%s): ",
@@ -110,7 +106,8 @@ void once_describe_duplicate(const struct lockrun_options *options,
     else
         (void)hf_buf_add_str(to, "has had its run: ");
     (void)hf_buf_printf(to, "%s was started on %s at %s",
-                        who.program[0] ? who.program : "a program", where,
+                        who.program[0] ? who.program : "a program",
+                        hf_holder_host(&who),
                         hf_date_print(who.since_wall_ms).text);
     if (once_is_other_job(options, answer))
         (void)hf_buf_printf(

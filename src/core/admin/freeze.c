@@ -145,7 +145,7 @@ enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error)
         error, HF_ERR_FROZEN,
         "%.200s is frozen until %s by %s: %s; see lockctl ls --frozen",
         op->request->key, hf_utc_print_ms(freeze->until_wall_ms, 0).text,
-        freeze->by, freeze->why);
+        hf_freeze_author(freeze), freeze->why);
 }
 
 void hf_freeze_stay_closed(struct hf_op *op)

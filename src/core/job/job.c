@@ -205,7 +205,7 @@ static struct hf_recovery recovery_from(const struct hf_hold_info *failed,
                                         int64_t now_ms)
 {
     struct hf_recovery recovery = {.at_ms = now_ms, .cause = {HF_CAUSE_LOST}};
-    const char *host = hf_holder_where(&failed->who);
+    const char *host = hf_holder_host(&failed->who);
 
     if (failed->result.ending)
         recovery.cause = hf_result_cause(&failed->result);

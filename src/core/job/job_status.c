@@ -9,8 +9,6 @@
 #include <sys/param.h>
 
 #include "base/duration.h"
-#include "base/utc.h"
-#include "base/words.h"
 
 /* How long after a scheduled time a job is overdue. That is twice the interval
  * of CRON_SYNC, so an edit of a line is known in time. */
@@ -312,23 +310,19 @@ static void explain(struct hf_job_info *to, int64_t now_ms)
         add_why(to, ", %u failures in a row", (unsigned)to->failures);
 }
 
-/* A host name is only a claim, so a network client is named by its identity. */
 static const char *host_of(const struct hf_crontab_entry *line)
 {
     const struct hf_cron_record *record = &line->list->record;
 
-    return record->identity[0] && !hf_begins_with(record->identity, "unix:")
-               ? record->identity
-               : record->list.host;
+    return hf_host_name(record->identity, record->list.host);
 }
 
 static void explain_missed_time(struct hf_job_info *to,
                                 const struct hf_job_status *status,
                                 int64_t now_ms)
 {
-    add_why(to, "overdue, it was to run %s ago (%s); ",
-            hf_age_print(now_ms - status->missed_ms).text,
-            hf_utc_print_ms(status->missed_ms, 0).text);
+    add_why(to, "overdue, it was to run %s ago; ",
+            hf_age_print(now_ms - status->missed_ms).text);
     if (to->running.run.started_ms)
         add_why(to, "an earlier run is still going on");
     else if (is_silent(status->line))
@@ -382,11 +376,32 @@ static void explain_state(struct hf_job_info *to,
         add_line(to, status->rival, now_ms);
     } else if (to->state == HF_JOB_PAUSED) {
         add_why(to, "paused, for another %s by %s (%s)",
-                hf_age_print(freeze->until_wall_ms - now_ms).text, freeze->by,
-                freeze->why);
+                hf_age_print(freeze->until_wall_ms - now_ms).text,
+                hf_freeze_author(freeze), freeze->why);
     } else if (hf_job_is_problem(to->state)) {
         explain(to, now_ms);
     }
+}
+
+/* Only the identity in such a key can run or list the job, so no other client
+ * has a say in its name. */
+static void set_name(struct hf_job_info *to,
+                     const struct hf_crontab_entry *line)
+{
+    const char *key = to->last.key;
+    const char *claimed =
+        line ? line->list->record.list.host : to->last.who.host;
+    char owner[HF_KEY_SEGMENT_MAX + 1], name[HF_KEY_SEGMENT_MAX + 1];
+
+    if (!hf_key_is_of_other(key, "nobody"))
+        return;
+    snprintf(owner, sizeof(owner), "%.*s",
+             (int)strcspn(key + strlen("local/"), "/"), key + strlen("local/"));
+    if (!*claimed)
+        claimed = to->running.host[0] ? to->running.host : owner;
+    hf_key_base_name(key, name);
+    snprintf(to->name, sizeof(to->name), "%s on %.128s", name,
+             hf_host_name(owner, claimed));
 }
 
 void hf_job_describe(const struct hf_job *job,
@@ -421,6 +436,10 @@ void hf_job_describe(const struct hf_job *job,
                  status.line->schedule);
         to->next_ms = next_ms == HF_SCHEDULE_NEVER ? 0 : next_ms;
     }
+    for (const struct hf_crontab_entry *one = situation->lines; one;
+         one = one->next)
+        to->listing_hosts += !is_silent(one);
+    set_name(to, status.line);
     explain_state(to, situation, &status);
     to->due.is_overdue = status.is_overdue;
 }

@@ -59,6 +59,18 @@ static void start(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
+/* The jobs of a host include its own that have never run. */
+static bool is_of_host(const struct hf_job_entry *entry, const char *host)
+{
+    char identity[sizeof("cert:") + HF_IDENTITY_SIZE];
+
+    snprintf(identity, sizeof(identity), "cert:%s", host);
+    return hf_word_index(entry->hosts, "\n", host) >= 0 ||
+           hf_word_index(entry->hosts, "\n", identity) >= 0 ||
+           (hf_key_is_of_other(entry->key, "nobody") &&
+            !hf_key_is_of_other(entry->key, identity));
+}
+
 static bool matches(const struct hf_op *op, const struct hf_job_entry *entry)
 {
     const struct hf_request *request = op->request;
@@ -66,7 +78,7 @@ static bool matches(const struct hf_op *op, const struct hf_job_entry *entry)
 
     if (request->exact_key && !hf_key_matches(entry->key, request->key, true))
         return false;
-    if (in->host[0] && hf_word_index(entry->hosts, "\n", in->host) < 0)
+    if (in->host[0] && !is_of_host(entry, in->host))
         return false;
     if (in->search[0] && !strcasestr(entry->key, in->search) &&
         !strcasestr(entry->hosts, in->search) &&

@@ -39,10 +39,10 @@ has_told_ends() {
 @test "a failed job is told within 30 s, and so are one that hangs and a lost one" {
     install_lines web1 "${lines[@]}" 'LOCKRUN_OPTIONS=--clas-batch' '0 3 * * * true # job: refused'
     within 120 on web1 'test -e failed'
-    told 30 '^PROBLEM job shop/prod/fails: .*exit 3.* on cert:web1'
+    told 30 '^PROBLEM job shop/prod/fails: .*exit 3.* on web1'
     told 1 '^\| no space'
     told 60 '^PROBLEM job shop/prod/hangs: .*ran too long'
-    told 120 '^PROBLEM job shop/prod/lost: .*died.* on cert:web2'
+    told 120 '^PROBLEM job shop/prod/lost: .*died.* on web2'
 }
 
 @test "300 jobs that fail together make at most three messages" {
@@ -78,10 +78,10 @@ has_told_ends() {
 }
 
 @test "a refused line, a missed job and the dead host are told" {
-    told 60 '^PROBLEM crontab of cert:web1: .*lockrun refuses this line'
+    told 60 '^PROBLEM crontab of web1: .*lockrun refuses this line'
     install_lines web1 "${lines[@]}"
     told 120 '^PROBLEM job shop/prod/missed: overdue'
-    told 420 '^PROBLEM host cert:web2: silent'
+    told 420 '^PROBLEM host web2: silent'
 }
 
 @test "their ends are told, and no server has told anything twice" {
@@ -89,8 +89,8 @@ has_told_ends() {
     on web2 'systemctl start cron'
     told 180 '^OVER job shop/prod/lost'
     told 60 '^OVER job shop/prod/missed'
-    told 420 '^OVER host cert:web2'
-    told 120 '^OVER crontab of cert:web1'
+    told 420 '^OVER host web2'
+    told 120 '^OVER crontab of web1'
     # While the webhook failed, each of the three servers took over in turn.
     (($(most_repeats) <= 3))
 }

@@ -64,7 +64,7 @@ END
     for job in never alone; do slowly 900 has_state $job overdue; done
     for job in deleted dropped; do slowly 1400 has_state $job removed; done
     slowly 300 on locks 'lockctl host ls | grep "^web3 .*(silent)"'
-    exits 0 'cert:web3: silent' web1 'lockctl jobs'
+    exits 0 'web3: silent' web1 'lockctl jobs'
     [ "$(grep -c ': silent' <<<"$output")" = 1 ]
     exits 1 '' web1 'lockctl jobs --check'
     [ "$(grep -oP '^\S*/\K\w+' <<<"$output" | sort | xargs)" = 'alone deleted dropped never' ]
