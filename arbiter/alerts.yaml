@@ -117,6 +117,12 @@ groups:
     annotations:
       summary: 'Hosts with a crontab line that cannot run: {{ $value }}.'
       description: lockctl jobs --check names them.
+  - alert: HoldfastHostSilent
+    expr: max without (instance, state) (holdfast_cron_hosts{state="silent_with_jobs"}) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: 'Silent hosts whose own jobs may not run: {{ $value }}.'
+      description: lockctl jobs --check names them; lockctl host revoke retires a host.
   - alert: HoldfastManyJobsFailed
     expr: |
       max without (instance) (sum without (state) (holdfast_jobs{state=~"failed|lost|overdue|removed|conflict"})

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A machine enrolls itself at its first boot, and starts a job. Its image has the packages
 # holdfast and cron. Replace TOKEN with the output of
-#     lockctl join-token create --names='web-*' --uses=100 --ttl=30d
+#     lockctl join-token create --names='web-*' --uses=100 --ttl=30d --ephemeral
 # Note that any program on the machine may be able to read the user data, including this token.
 runcmd:
   - |

@@ -94,22 +94,22 @@ static char *unix_names(struct arbiter_platform *platform,
 static enum hf_err read_forwarded(struct arbiter_platform *platform,
                                   const char *header,
                                   char identity[HF_IDENTITY_SIZE],
-                                  time_t *issued, time_t *expires)
+                                  struct hf_peer *client)
 {
     struct hf_tls_names names = {0};
     enum hf_err err = hf_tls_names_forwarded(header, &names);
-    struct hf_peer client = {.kind = HF_PEER_TLS,
-                             .spiffe = names.spiffe,
-                             .name = names.name,
-                             .issued = names.issued,
-                             .expires = names.expires};
 
-    if (!err && !identity_of_peer(&client, identity))
+    *client = (struct hf_peer){.kind = HF_PEER_TLS,
+                               .spiffe = names.spiffe,
+                               .name = names.name,
+                               .issued = names.issued,
+                               .expires = names.expires,
+                               .is_ephemeral = names.is_ephemeral};
+    if (!err && !identity_of_peer(client, identity))
         err = HF_ERR_DENIED;
-    arbiter_expiry_check_client(&daemon_of(platform)->expiry, &client,
+    arbiter_expiry_check_client(&daemon_of(platform)->expiry, client,
                                 platform->sys->wall(platform->sys));
-    *issued = names.issued;
-    *expires = names.expires;
+    client->spiffe = client->name = NULL;
     hf_tls_names_clear(&names);
     return err;
 }

@@ -241,6 +241,7 @@ static enum hf_err read_certificate(const struct dispatcher *dispatcher,
     snprintf(host->name, sizeof(host->name), "%s", peer->name);
     host->issued_ms = (int64_t)peer->issued * 1000;
     host->expires_ms = (int64_t)peer->expires * 1000;
+    host->is_ephemeral = peer->is_ephemeral;
     return HF_ERR_OK;
 }
 

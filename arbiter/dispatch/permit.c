@@ -172,6 +172,12 @@ int permit_request(const struct arbiter_context *context,
             document->members, document->member_count, identity, texts->names);
         request->caller.person = texts->person;
     }
+    if (request->kind == HF_REQUEST_CRON_SYNC) {
+        struct hf_peer client = identity_certificate(context, policy, exchange);
+
+        request->caller.issued_ms = (int64_t)client.issued * 1000;
+        request->caller.is_ephemeral = client.is_ephemeral;
+    }
     texts->identity = strdup(identity);
     request->caller.identity = texts->identity;
     request->caller.names = texts->names ? texts->names : texts->identity;

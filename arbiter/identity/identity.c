@@ -138,14 +138,13 @@ static int authenticate_forwarded(const struct arbiter_context *context,
                                   struct hf_error *error)
 {
     struct arbiter_platform *platform = context->platform;
-    time_t issued = 0;
-    time_t expires = 0;
-    enum hf_err err = header ? platform->ops->read_forwarded(
-                                   platform, header, to, &issued, &expires)
-                             : HF_ERR_DENIED;
+    struct hf_peer client;
+    enum hf_err err =
+        header ? platform->ops->read_forwarded(platform, header, to, &client)
+               : HF_ERR_DENIED;
 
     if (!err)
-        return check_revoked(policy, to, issued, error);
+        return check_revoked(policy, to, client.issued, error);
     if (err == HF_ERR_NOMEM) {
         (void)hf_error_set(error, err, "out of memory");
         return 503;
@@ -202,23 +201,31 @@ const char *identity_forwarded(const struct hf_exchange *exchange)
     return hf_http_header(exchange->request, FORWARDED);
 }
 
-time_t identity_expiry(const struct arbiter_context *context,
-                       const struct policy *policy,
-                       const struct hf_exchange *exchange)
+struct hf_peer identity_certificate(const struct arbiter_context *context,
+                                    const struct policy *policy,
+                                    const struct hf_exchange *exchange)
 {
     struct arbiter_platform *platform = context->platform;
     const char *header = identity_forwarded(exchange);
-    time_t issued = exchange->peer->issued;
-    time_t expires = exchange->peer->expires;
+    struct hf_peer client = *exchange->peer;
     char identity[HF_IDENTITY_SIZE];
     struct hf_error error;
 
     if (header &&
         (identity_authenticate(context, policy, exchange, identity, &error) ||
-         platform->ops->read_forwarded(platform, header, identity, &issued,
-                                       &expires)))
-        return 0;
-    return hf_is_short_lived(issued, expires) ? 0 : expires;
+         platform->ops->read_forwarded(platform, header, identity, &client)))
+        return (struct hf_peer){.expires = 0};
+    return client;
+}
+
+time_t identity_expiry(const struct arbiter_context *context,
+                       const struct policy *policy,
+                       const struct hf_exchange *exchange)
+{
+    struct hf_peer client = identity_certificate(context, policy, exchange);
+
+    return hf_is_short_lived(client.issued, client.expires) ? 0
+                                                            : client.expires;
 }
 
 int identity_of_login(const struct arbiter_context *context,

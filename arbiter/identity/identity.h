@@ -48,6 +48,11 @@ int identity_authenticate(const struct arbiter_context *context,
 /* Return the header in which a proxy has forwarded its client's certificate, or
  * NULL. Trust it only after identity_authenticate has succeeded. */
 const char *identity_forwarded(const struct hf_exchange *exchange);
+/* Return `issued`, `expires` and `is_ephemeral` of the client's certificate,
+ * also behind a proxy. They are 0 if it has none. Use no other member. */
+struct hf_peer identity_certificate(const struct arbiter_context *context,
+                                    const struct policy *policy,
+                                    const struct hf_exchange *exchange);
 /* Return when the client's certificate expires, in Unix time, also behind a
  * proxy. Returns 0 if the client has none, or a short-lived one. */
 time_t identity_expiry(const struct arbiter_context *context,

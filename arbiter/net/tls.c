@@ -513,6 +513,7 @@ enum hf_err hf_tls_conn_peer(struct hf_tls_conn *conn, struct hf_peer *peer)
     peer->issuer = conn->names.issuer;
     peer->issued = conn->names.issued;
     peer->expires = conn->names.expires;
+    peer->is_ephemeral = conn->names.is_ephemeral;
     return HF_ERR_OK;
 }
 

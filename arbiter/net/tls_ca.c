@@ -90,6 +90,14 @@ static bool add_extension(X509 *certificate, X509 *issuer, int nid,
     return is_done;
 }
 
+static bool add_to_subject(X509 *certificate, const char *field,
+                           const char *value)
+{
+    return X509_NAME_add_entry_by_txt(
+               X509_get_subject_name(certificate), field, MBSTRING_ASC,
+               (const unsigned char *)value, -1, -1, 0) == 1;
+}
+
 static bool set_serial(X509 *certificate)
 {
     BIGNUM *number = BN_new();
@@ -118,6 +126,7 @@ struct purpose {
     const char *host;     /* name or address of a server, or NULL */
     int days;
     bool is_ca;
+    bool is_ephemeral;
     /*
      * The period of validity, in seconds since 1970. If `from` is 0, the period
      * begins EARLY_SECONDS ago. If `until` is 0, it ends in `days`. Host
@@ -143,7 +152,6 @@ static bool set_lifetime(X509 *certificate, const struct purpose *purpose)
 static bool fill_certificate(X509 *certificate, const struct purpose *purpose,
                              X509 *issuer)
 {
-    X509_NAME *name = X509_get_subject_name(certificate);
     char names[HF_HOST_NAME_SIZE + 8];
 
     if (purpose->host)
@@ -151,9 +159,9 @@ static bool fill_certificate(X509 *certificate, const struct purpose *purpose,
                        is_address(purpose->host) ? "IP" : "DNS", purpose->host);
     return X509_set_version(certificate, 2) == 1 && set_serial(certificate) &&
            set_lifetime(certificate, purpose) &&
-           X509_NAME_add_entry_by_txt(
-               name, "CN", MBSTRING_ASC,
-               (const unsigned char *)purpose->common_name, -1, -1, 0) == 1 &&
+           (!purpose->is_ephemeral ||
+            add_to_subject(certificate, "OU", HF_TLS_EPHEMERAL)) &&
+           add_to_subject(certificate, "CN", purpose->common_name) &&
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) ==
                1 &&
            add_extension(certificate, issuer, NID_basic_constraints,
@@ -519,6 +527,7 @@ static bool describe_host(X509 *certificate, struct hf_host *host)
         (void)snprintf(host->name, sizeof(host->name), "%s", names.name);
         host->issued_ms = (int64_t)names.issued * 1000;
         host->expires_ms = (int64_t)names.expires * 1000;
+        host->is_ephemeral = names.is_ephemeral;
     }
     hf_tls_names_clear(&names);
     return is_host;
@@ -641,6 +650,7 @@ enum hf_err hf_tls_ca_certify(const char *path, struct hf_enrollment_out *out,
     const struct purpose purpose = {
         .common_name = out->host.name,
         .extended = "clientAuth",
+        .is_ephemeral = out->host.is_ephemeral,
         .from = (time_t)(out->host.issued_ms / 1000),
         .until = (time_t)(out->host.expires_ms / 1000),
     };

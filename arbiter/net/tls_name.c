@@ -144,6 +144,16 @@ static enum hf_err read_issuer(const X509 *certificate, char **to)
     return err;
 }
 
+static bool is_ephemeral(const X509 *certificate)
+{
+    char unit[sizeof(HF_TLS_EPHEMERAL) + 1];
+
+    return X509_NAME_get_text_by_NID(X509_get_subject_name(certificate),
+                                     NID_organizationalUnitName, unit,
+                                     sizeof(unit)) > 0 &&
+           strcmp(unit, HF_TLS_EPHEMERAL) == 0;
+}
+
 static time_t seconds_of(const ASN1_TIME *date)
 {
     struct tm tm;
@@ -173,6 +183,7 @@ enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
         return HF_ERR_DENIED;
     names->issued = hf_tls_start_of(certificate);
     names->expires = hf_tls_expiry_of(certificate);
+    names->is_ephemeral = is_ephemeral(certificate);
     err = read_alternatives(certificate, names);
     if (!err && !names->name)
         err = read_common_name(certificate, &names->name);

@@ -7,6 +7,9 @@
 
 #include "base/err.h"
 
+/* The organizational unit in the certificate of an ephemeral host. */
+#define HF_TLS_EPHEMERAL "ephemeral"
+
 struct x509_st; /* OpenSSL's type X509 */
 
 /* The members have the same meaning as in struct hf_peer. Each string is on the
@@ -17,6 +20,7 @@ struct hf_tls_names {
     char *issuer;
     time_t issued;
     time_t expires;
+    bool is_ephemeral;
 };
 
 /* Return the start and the end of the certificate's validity, in seconds since

@@ -36,8 +36,10 @@ void job_metrics_print_hosts(const struct shard_list *shards, struct hf_buf *to)
         (void)hf_buf_printf(
             to,
             "holdfast_cron_hosts{state=\"silent\"} %" PRIu64 "\n"
+            "holdfast_cron_hosts{state=\"silent_with_jobs\"} %" PRIu64 "\n"
             "holdfast_cron_hosts{state=\"failing\"} %" PRIu64 "\n",
-            jobs->silent_hosts, jobs->failing_hosts);
+            jobs->silent_hosts, jobs->silent_hosts_with_jobs,
+            jobs->failing_hosts);
 }
 
 /* A client chooses the value, and one bad label would fail the scrape. */

@@ -34,6 +34,7 @@ struct hf_peer {
     const char *issuer; /* as in RFC 2253: "CN=ca,O=example" */
     time_t issued;      /* start of the certificate's validity, in Unix time */
     time_t expires;     /* its end, in Unix time; 0 without a certificate */
+    bool is_ephemeral;  /* Its subject has OU=ephemeral. */
     /* The client's address, such as "192.0.2.1:443" or "[2001:db8::1]:443". It
      * is "" for a Unix socket. */
     const char *address;

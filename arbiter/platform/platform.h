@@ -120,14 +120,14 @@ struct arbiter_platform_ops {
                         const struct hf_exchange *exchange);
     /*
      * Parse the certificate in the value of an X-Forwarded-Client-Cert header.
-     * Sets `identity` to the name in the certificate, and *issued and *expires
-     * to the start and the end of its validity. Errors: DENIED (the certificate
+     * Sets `identity` to the name in the certificate, and describes the rest in
+     * *client, whose strings are NULL. Errors: DENIED (the certificate
      * is invalid or has no name), USAGE (the header is malformed), NOMEM.
      */
     enum hf_err (*read_forwarded)(struct arbiter_platform *platform,
                                   const char *header,
                                   char identity[HF_IDENTITY_SIZE],
-                                  time_t *issued, time_t *expires);
+                                  struct hf_peer *client);
     /*
      * Verify the OpenID Connect token in the value of an Authorization header.
      * Sets `identity`, and appends that identity and the user's groups to

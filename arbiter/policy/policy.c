@@ -273,6 +273,12 @@ static void publish_classes(struct policy *policy)
     policy->classes.known.ttl_max_ms = policy_ttl_max_ms(policy);
 }
 
+static bool find_revocation(const void *revocations, const char *identity,
+                            struct hf_revocation *to)
+{
+    return revocations_find(revocations, identity, to);
+}
+
 static struct copier_report empty_report(const struct arbiter_context *context)
 {
     return (struct copier_report){.at = context->now,
@@ -533,6 +539,8 @@ enum hf_err policy_open(const struct arbiter_context *context,
     policy->audit = policy->archive = empty_report(context);
     policy->head_hash = HEAD_UNREAD;
     policy->classes.known.list = policy->classes.list;
+    policy->classes.known.find_revocation = find_revocation;
+    policy->classes.known.revocations = policy->revocations;
     hf_buf_init(&policy->text, POLICY_BYTES_MAX);
     hf_buf_init(&policy->head, HF_STORE_VALUE_BYTES_MAX);
     err = policy->revocations ? set_up(policy, files, error) : no_memory(error);

@@ -51,6 +51,8 @@ struct hf_cron_host {
     int64_t seen_ms; /* its last CRON_SYNC, in ms since 1970 */
     bool is_silent;  /* It has sent none for 15 minutes in which the store
                         served. */
+    /* It lists keys below local/IDENTITY/, so its silence is a problem. */
+    bool has_own_jobs;
     /* The first of its lists, and how many more they have; not escaped. */
     char problem[HF_NOTE_SIZE];
 };

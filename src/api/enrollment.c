@@ -26,6 +26,7 @@ const struct hf_field hf_host_fields[] = {
     HF_FIELD(struct hf_host, issued_ms, I64, ALWAYS),
     HF_FIELD(struct hf_host, expires_ms, I64, ALWAYS),
     HF_FIELD_AS("join_token", struct hf_host, token, TEXT, OPTIONAL),
+    HF_FIELD_AS("ephemeral", struct hf_host, is_ephemeral, BOOL, OPTIONAL),
     HF_FIELD_NAMES(struct hf_host, state, ALWAYS, hf_enrollment_state_names),
     HF_FIELD_IGNORE_OTHERS,
 };

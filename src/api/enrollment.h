@@ -53,7 +53,8 @@ struct hf_join_token {
     uint32_t used;
     /* The token may enroll a name that is in use or was revoked. */
     bool replaces;
-    uint32_t epoch; /* the epoch in which the token was made */
+    bool is_ephemeral; /* The hosts that it enrolls are ephemeral. */
+    uint32_t epoch;    /* the epoch in which the token was made */
     int64_t expires_ms;
     /* An enum hf_enrollment_state. The store has only VALID or REVOKED. The
      * other states are computed when the tokens are listed. */
@@ -71,6 +72,8 @@ struct hf_host {
     /* The id of the join token that was used; "" if the host was enrolled by
      * hand. */
     char token[HF_JOIN_ID_SIZE];
+    /* The host may leave without notice. Its certificates say so too. */
+    bool is_ephemeral;
     /* An enum hf_enrollment_state; it is computed only when hosts are
      * listed. */
     int state;
@@ -89,6 +92,8 @@ extern const struct hf_field hf_join_token_fields[];
         HF_FIELD(struct hf_join_token, uses, U32, ALWAYS),                     \
         HF_FIELD(struct hf_join_token, used, U32, ALWAYS),                     \
         HF_FIELD(struct hf_join_token, replaces, BOOL, OPTIONAL),              \
+        HF_FIELD_AS("ephemeral", struct hf_join_token, is_ephemeral, BOOL,     \
+                    OPTIONAL),                                                 \
         HF_FIELD(struct hf_join_token, epoch, U32, ALWAYS),                    \
         HF_FIELD(struct hf_join_token, expires_ms, I64, ALWAYS),               \
         HF_FIELD_NAMES(struct hf_join_token, state, ALWAYS,                    \

@@ -446,6 +446,7 @@ const struct hf_field hf_cron_host_fields[] = {
     HF_FIELD(struct hf_cron_host, host, TEXT, ALWAYS),
     HF_FIELD_AS("synced_ms", struct hf_cron_host, seen_ms, I64, ALWAYS),
     HF_FIELD_AS("silent", struct hf_cron_host, is_silent, BOOL, OPTIONAL),
+    HF_FIELD(struct hf_cron_host, has_own_jobs, BOOL, OPTIONAL),
     HF_FIELD(struct hf_cron_host, problem, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
@@ -755,6 +756,7 @@ static const struct hf_field JOIN_TOKEN_CREATE_in[] = {
     ENROLLMENT("uses", token.uses, U32),
     ENROLLMENT("ttl_ms", ttl_ms, I64),
     MEMBER("replaces", in.enrollment.token.replaces, BOOL, OPTIONAL),
+    MEMBER("ephemeral", in.enrollment.token.is_ephemeral, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field JOIN_TOKEN_CREATE_out[] = {

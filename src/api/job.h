@@ -163,9 +163,11 @@ struct hf_jobs_out {
     /* Within the last day, a job ran without getting a record, because its
      * identity had too many. */
     bool has_unrecorded;
-    /* For an arbiter's own poll: how many hosts are silent, and how many others
-     * have a problem. Not on the wire. */
+    /* For an arbiter's own poll: how many hosts are silent, how many of those
+     * have jobs of their own, and how many others have a problem. Not on the
+     * wire. */
     uint64_t silent_hosts;
+    uint64_t silent_hosts_with_jobs;
     uint64_t failing_hosts;
 };
 

@@ -287,8 +287,6 @@ enum hf_err hf_key_expand(const char *template,
     return HF_ERR_OK;
 }
 
-#define LOCAL "local/"
-
 bool hf_key_template_for(char *template, size_t room, const char *identity)
 {
     char owner[HF_KEY_SIZE] = "";
@@ -296,11 +294,11 @@ bool hf_key_template_for(char *template, size_t room, const char *identity)
     struct filling f = {.key = owner};
     int size;
 
-    if (strncmp(template, LOCAL, strlen(LOCAL)) != 0)
+    if (strncmp(template, HF_KEY_LOCAL, strlen(HF_KEY_LOCAL)) != 0)
         return true;
     fill_segment(&f, identity, strlen(identity));
-    size = snprintf(whole, sizeof(whole), LOCAL "%s/{machine}/{user}/%s", owner,
-                    template + strlen(LOCAL));
+    size = snprintf(whole, sizeof(whole), HF_KEY_LOCAL "%s/{machine}/{user}/%s",
+                    owner, template + strlen(HF_KEY_LOCAL));
     if ((size_t)size >= room || (size_t)size >= sizeof(whole))
         return false;
     memcpy(template, whole, (size_t)size + 1);
@@ -312,16 +310,20 @@ bool hf_key_template_is_per_host(const char *template)
     return strstr(template, "{host}") || strstr(template, "{machine}");
 }
 
+size_t hf_key_owner_size(const char *key)
+{
+    if (strncmp(key, HF_KEY_LOCAL, strlen(HF_KEY_LOCAL)) != 0)
+        return 0;
+    key += strlen(HF_KEY_LOCAL);
+    return key[strcspn(key, ":/")] == ':' ? strcspn(key, "/") : 0;
+}
+
 bool hf_key_is_of_other(const char *key, const char *identity)
 {
-    char ours[HF_KEY_SIZE] = LOCAL;
-    struct filling f = {.key = ours, .size = strlen(LOCAL)};
-    const char *owner;
+    char ours[HF_KEY_SIZE] = HF_KEY_LOCAL;
+    struct filling f = {.key = ours, .size = strlen(HF_KEY_LOCAL)};
 
-    if (strncmp(key, LOCAL, strlen(LOCAL)) != 0)
-        return false;
-    owner = key + strlen(LOCAL);
-    if (owner[strcspn(owner, ":/")] != ':')
+    if (!hf_key_owner_size(key))
         return false;
     fill_segment(&f, identity, strlen(identity));
     return !hf_key_is_below(key, ours);

@@ -93,6 +93,11 @@ bool hf_key_template_for(char *template, size_t room, const char *identity);
  */
 bool hf_key_is_of_other(const char *key, const char *identity);
 
+/* Return the length of IDENTITY if the key is below local/IDENTITY/, or else 0.
+ */
+#define HF_KEY_LOCAL "local/"
+size_t hf_key_owner_size(const char *key);
+
 /*
  * Return the length of the key without a final "line-HASH" segment (see
  * `line_hash` in struct hf_key_placeholders), or the whole length if there is

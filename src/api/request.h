@@ -50,6 +50,10 @@ struct hf_caller {
     /* The caller is root or the arbiter itself, and so also sees the keys that
      * classes reserve for certain clients. */
     bool sees_all;
+    /* Only for CRON_SYNC: what its certificate says; see struct hf_host. Both
+     * are 0 if it has none. */
+    bool is_ephemeral;
+    int64_t issued_ms;
     /* At an arbiter: the authenticated identity, such as "unix:1000" or
      * "cert:web1". */
     const char *identity;

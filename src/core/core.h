@@ -67,12 +67,17 @@ struct hf_core_options {
 struct hf_core_classes {
     const struct hf_class *const *list;
     size_t count;
-    /* The next two members are set only in an arbiter. */
+    /* The other members are set only in an arbiter. */
     /* The timestamp that identifies the version of the policy from which these
      * classes come; see core/epoch/policy_barrier.h. */
     int64_t at_ms;
     /* The longest TTL that this policy or an earlier one has allowed. */
     int64_t ttl_max_ms;
+    /* Copy the revocation of `identity` from `revocations` to `to`. Returns
+     * false if there is none. */
+    bool (*find_revocation)(const void *revocations, const char *identity,
+                            struct hf_revocation *to);
+    const void *revocations;
 };
 
 enum hf_input_kind {

@@ -302,7 +302,6 @@ struct hf_op {
         struct {
             char key[HF_KEY_SIZE];        /* of the job that is changed */
             char path[HF_CRON_PATH_SIZE]; /* of the list that is changed */
-            size_t next;                  /* the next listing of that list */
             uint64_t revision; /* of the record, as the index had it */
         } cron_expiry;
         struct {

@@ -166,6 +166,8 @@ tests:
   - {series: 'holdfast_ready{job="holdfast"}', values: 1x10}
   - {series: 'holdfast_job_failures{key="t/k",state="removed",instance="a"}', values: 0x10}
   - {series: 'holdfast_cron_hosts{state="failing",instance="a"}', values: 0x4 1x5}
+  - {series: 'holdfast_cron_hosts{state="silent",instance="a"}', values: 1x10}
+  - {series: 'holdfast_cron_hosts{state="silent_with_jobs",instance="a"}', values: 0x4 1x5}
   promql_expr_test:
   - eval_time: 3m
     expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -176,3 +178,4 @@ tests:
     exp_samples:
     - {labels: '{alertname="HoldfastJobLineChanged"}', value: 1}
     - {labels: '{alertname="HoldfastCrontabRefused"}', value: 1}
+    - {labels: '{alertname="HoldfastHostSilent"}', value: 1}

@@ -318,6 +318,21 @@ teardown() { arbiter_teardown; }
     state_is report failed
 }
 
+@test "N35: a host's own job is overdue only if the host was heard since, and goes with its revocation" {
+    for host in web1 web2; do OPTIONS=--class=default has_crontab $host '0 3 * * * root true # job: clean'; done
+    OPTIONS=--class=default exits 1 '' fires web1 'false # job: unlisted'
+    it_is 1 03:10
+    exits 1 '' operator jobs --check
+    [[ $output != *overdue* ]]
+    for host in web1 web2; do syncs $host; done
+    [ "$(operator jobs --check | grep -c ': overdue')" = 2 ]
+    exits 0 '"has_own_jobs":true' ask GET /v1/crontabs
+    operator host revoke web1
+    within 60 eval '! ask GET /v1/crontabs | grep web1'
+    exits 1 web2 operator jobs --check
+    [[ $output != *web1* ]]
+}
+
 @test "500 lines of a user are listed, and fewer take their place" {
     mapfile -t many < <(seq -f '0 3 * * * root true # job: nightly-task-%g' 501)
     exits 0 'listed 500 jobs of root; /etc/cron.d/app:503: its user has too many' has_crontab web1 "${many[@]}"

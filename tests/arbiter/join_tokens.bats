@@ -515,3 +515,26 @@ job_ends_well() {
     joins web1 "$(replacing web1)"
     at web1 lockctl ls
 }
+
+# lists HOST: HOST sends a list of jobs. Prints the record that the store then has.
+lists() {
+    curl -sSfk --cert "$D/$1/$1.pem" -X PUT "https://localhost:$port/v1/crontabs" \
+        -d '{"host":"web1","parts":1,"zone":"0+0","problem":"p"'"${2-}}" >&2 || return
+    cat state/lock.db state/lock.db-wal | grep -ao "{\"identity\":\"cert:$1\",\"seen_ms[[:print:]]*"
+}
+
+@test "only a token makes a host ephemeral, and a renewal keeps that" {
+    serve
+    joins web1 "$(token)"
+    joins web2 "$(token --ephemeral)"
+    [ "$(lockctl join-token ls | grep -c '(ephemeral)')" = 1 ]
+    cp web2/web2.pem before.pem
+    sleep 1
+    at web2 lockctl host renew
+    exits 1 '' cmp before.pem web2/web2.pem
+    [ "$(lockctl host ls | grep '(ephemeral)' | cut -d' ' -f1)" = web2 ]
+    exits 0 '"ephemeral":true' lists web2
+    exits 22 400 lists web1 ',"ephemeral":true'
+    exits 0 '"issued_ms"' lists web1
+    [[ $output != *ephemeral* ]]
+}

@@ -67,6 +67,18 @@ is_revoked() { exits 77 'was revoked' at "$1" lockctl host renew; }
     within 30 exits 77 'was revoked' at web1 lockrun --key=t/n/k -- true
 }
 
+@test "an ephemeral host stays so, and its lists go when it is revoked" {
+    joins web2 "$(token --ephemeral)"
+    at web2 lockctl host renew
+    openssl x509 -in web2/web2.pem -noout -subject | grep ephemeral
+    is_answered 204 /v1/crontabs --cert web2/web2.pem -X PUT \
+        -d '{"host":"web2","parts":1,"zone":"0+0","problem":"p"}'
+    is_answered 200 /v1/crontabs --cert web1/web1.pem
+    grep web2 body
+    lockctl host revoke web2
+    within 60 eval 'is_answered 200 /v1/crontabs --cert web1/web1.pem && ! grep web2 body'
+}
+
 @test "a certificate of another CA is not renewed, and the renewal fails" {
     certify other-ca.pem
     at web1 lockrun --key=t/n/k -- true

@@ -27,11 +27,11 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11 [
 }
 
 @test "a new host gets from its package to a running cron line by one command" {
-    token=$(on s1 "lockctl join-token create --names='web-*'")
+    token=$(on s1 "lockctl join-token create --names='web-*' --ephemeral")
     on new 'printf "#!/bin/sh\necho \$LOCK_TOKEN >ran\n" | install /dev/stdin /usr/local/bin/report
         rm -r .ssh'
     sed -n "s/TOKEN/$token/; s/^    //p" "$HF_SRC/examples/cloud-init.yaml" | on new 'cat >runcmd; sh runcmd'
-    on s1 'lockctl host ls' | grep -E '^web-[0-9a-f]{12} +valid'
+    on s1 'lockctl host ls' | grep -E '^web-[0-9a-f]{12} +valid.*ephemeral'
 }
 
 @test "the role's second run changes nothing" {

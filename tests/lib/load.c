@@ -8,7 +8,6 @@
 #include <time.h>
 
 static const struct hf_class *const class_list[] = {&hf_class_batch};
-static const struct hf_core_classes classes = {.list = class_list, .count = 1};
 static const struct hf_wall wall = {INT64_C(1000000000)};
 
 static void open_core(struct load *load, bool in_arbiter)
@@ -28,7 +27,8 @@ static void open_core(struct load *load, bool in_arbiter)
     load->world = hf_sim_world_new(&world);
     hf_sim_world_advance(load->world, load->now);
     load->store = hf_sim_open(load->world);
-    load->core = hf_core_new(&options, &classes);
+    load->classes = (struct hf_core_classes){.list = class_list, .count = 1};
+    load->core = hf_core_new(&options, &load->classes);
     hf_assert(load->store && load->core);
 }
 

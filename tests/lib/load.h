@@ -28,6 +28,7 @@ struct load {
     struct hf_sim_world *world;
     struct hf_store *store;
     struct hf_core *core;
+    struct hf_core_classes classes;
     struct hf_time now;
     struct hf_wall wall; /* It stands still, unless the test moves it. */
     struct hf_time wake_at;

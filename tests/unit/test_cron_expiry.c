@@ -12,26 +12,45 @@
 enum { DAY = 24 * 60 };
 
 static struct load load;
-static const char *schedule = "@yearly";
+static const char *schedule;
+static uint32_t uid;
 /* The key that each of two hosts lists, "" for none, or NULL if it is dead. */
 static const char *listed[2];
+/* What their certificate says, and the revocation of their identity. */
+static struct hf_caller caller;
+static struct hf_revocation revocation;
 
 static void call(struct hf_request *request)
 {
     uint64_t answers = load.answers;
 
-    request->caller.identity = request->caller.names = "cert:web1";
+    request->caller = caller;
     load_ask(&load, request);
     while (load.answers == answers)
         load_pass(&load, hf_duration_ms(10));
     assert_int_equal(request->answer, HF_ANSWER_DONE);
 }
 
+static bool find_revocation(const void *revocations, const char *identity,
+                            struct hf_revocation *to)
+{
+    *to = *(const struct hf_revocation *)revocations;
+    return strcmp(to->identity, identity) == 0;
+}
+
+static void revoke_host(bool is_replacement)
+{
+    revocation = (struct hf_revocation){.identity = "cert:web1",
+                                        .at_ms = load.wall.ns / 1000000,
+                                        .is_replacement = is_replacement};
+}
+
 static void sync_host(int host)
 {
     struct hf_cron_job job = {.class_name = "batch"};
     struct hf_request sync = {.kind = HF_REQUEST_CRON_SYNC,
-                              .in.cron = {.parts = 1,
+                              .in.cron = {.uid = uid,
+                                          .parts = 1,
                                           .zone = "0+0",
                                           .jobs = &job,
                                           .job_count = *listed[host] != '\0'}};
@@ -87,9 +106,28 @@ static void check(enum hf_job_state state, size_t live, size_t silent)
     hf_request_clear(&hosts);
 }
 
+static uint64_t count_silent_with_jobs(void)
+{
+    struct hf_request poll = {.kind = HF_REQUEST_JOB_LIST,
+                              .in.jobs.is_poll = true};
+    uint64_t count;
+
+    call(&poll);
+    count = poll.out.jobs.silent_hosts_with_jobs;
+    hf_request_clear(&poll);
+    return count;
+}
+
 static void begin(const char *key)
 {
     load_open_arbiter(&load);
+    load.classes.find_revocation = find_revocation;
+    load.classes.revocations = &revocation;
+    caller = (struct hf_caller){
+        .identity = "cert:web1", .names = "cert:web1", .issued_ms = 1};
+    revocation = (struct hf_revocation){.at_ms = 0};
+    schedule = "@yearly";
+    uid = 0;
     listed[0] = key;
     listed[1] = NULL;
     pass(20);
@@ -113,20 +151,160 @@ static void a_removed_line_is_a_problem_until_it_is_back(void **state)
     load_close(&load);
 }
 
-static void a_dead_host_takes_only_its_own_jobs_with_it(void **state)
+/* The only host lists the job for every minute, and dies at once. */
+static void list_often_and_die(void)
+{
+    schedule = "* * * * *";
+    pass(1);
+    listed[0] = NULL;
+}
+
+static void a_silent_host_stands_for_its_own_jobs(void **state)
+{
+    (void)state;
+    begin(OWN_KEY);
+    list_often_and_die();
+    pass(14);
+    check(HF_JOB_NEW, 1, 0);
+    pass(2);
+    assert_int_equal(count_silent_with_jobs(), 1);
+    pass(DAY + 20);
+    check(HF_JOB_NEW, 0, 1);
+    assert_int_equal(count_silent_with_jobs(), 1);
+    listed[0] = OWN_KEY;
+    pass(1);
+    check(HF_JOB_OVERDUE, 1, 0);
+    assert_int_equal(count_silent_with_jobs(), 0);
+    load_close(&load);
+}
+
+static void a_silent_list_does_not_hide_the_job_of_a_live_host(void **state)
+{
+    (void)state;
+    begin(OWN_KEY);
+    list_often_and_die();
+    schedule = "@yearly";
+    uid = 4242;
+    listed[0] = FLEET_KEY;
+    pass(20);
+    check(HF_JOB_OVERDUE, 1, 0);
+    load_close(&load);
+}
+
+static void a_silent_host_without_own_jobs_goes_after_a_day(void **state)
+{
+    (void)state;
+    begin(FLEET_KEY);
+    list_often_and_die();
+    pass(14);
+    check(HF_JOB_OVERDUE, 1, 0);
+    pass(DAY - 1);
+    check(HF_JOB_OVERDUE, 0, 1);
+    assert_int_equal(count_silent_with_jobs(), 0);
+    pass(4);
+    check(HF_JOB_REMOVED, 0, 0);
+    load_close(&load);
+}
+
+static void so_does_a_host_that_cannot_be_revoked(void **state)
+{
+    (void)state;
+    begin(OWN_KEY);
+    caller.issued_ms = 0;
+    list_often_and_die();
+    pass(DAY + 13);
+    check(HF_JOB_NEW, 0, 1);
+    pass(4);
+    check(HF_JOB_RETIRED, 0, 0);
+    load_close(&load);
+}
+
+static void a_revoked_host_takes_only_its_own_jobs_with_it(void **state)
 {
     (void)state;
     for (int is_own = 0; is_own < 2; is_own++) {
         begin(is_own ? OWN_KEY : FLEET_KEY);
+        schedule = "* * * * *";
+        pass(13);
+        check(HF_JOB_OVERDUE, 1, 0);
+        revoke_host(false);
+        /* Another arbiter may learn of the revocation a little later. */
+        load.wall.ns += hf_duration_ms(2000).ns;
+        sync_host(0);
         listed[0] = NULL;
-        pass(14);
-        check(HF_JOB_NEW, 1, 0);
-        pass(DAY - 1);
-        check(HF_JOB_NEW, 0, 1);
-        pass(20);
+        pass(1);
         check(is_own ? HF_JOB_RETIRED : HF_JOB_REMOVED, 0, 0);
         load_close(&load);
     }
+}
+
+static void a_revocation_also_retires_an_unlisted_job(void **state)
+{
+    (void)state;
+    begin(OWN_KEY);
+    listed[0] = "";
+    pass(16);
+    revoke_host(true);
+    pass(1);
+    check(HF_JOB_REMOVED, 0, 0);
+    revoke_host(false);
+    pass(1);
+    check(HF_JOB_RETIRED, 0, 0);
+    load_close(&load);
+}
+
+static void a_replacement_drops_only_a_machine_that_is_gone(void **state)
+{
+    (void)state;
+    begin(OWN_KEY);
+    schedule = "* * * * *";
+    pass(13);
+    revoke_host(true);
+    caller.issued_ms = revocation.at_ms + 1;
+    listed[0] = NULL;
+    pass(5);
+    check(HF_JOB_OVERDUE, 1, 0);
+    listed[0] = OWN_KEY;
+    pass(1);
+    listed[0] = NULL;
+    pass(16);
+    check(HF_JOB_OVERDUE, 0, 1);
+    revoke_host(true);
+    pass(1);
+    check(HF_JOB_RETIRED, 0, 0);
+    load_close(&load);
+}
+
+static void an_ephemeral_host_leaves_and_returns_without_alarm(void **state)
+{
+    (void)state;
+    begin(OWN_KEY);
+    caller.is_ephemeral = true;
+    list_often_and_die();
+    pass(14);
+    check(HF_JOB_NEW, 1, 0);
+    for (int i = 0; i < 4; i++) {
+        poll_and_wait();
+        assert_int_equal(count_silent_with_jobs(), 0);
+    }
+    check(HF_JOB_RETIRED, 0, 0);
+    listed[0] = OWN_KEY;
+    pass(1);
+    check(HF_JOB_NEW, 1, 0);
+    load_close(&load);
+}
+
+static void the_fleet_job_of_an_ephemeral_host_stays_a_problem(void **state)
+{
+    (void)state;
+    begin(FLEET_KEY);
+    caller.is_ephemeral = true;
+    list_often_and_die();
+    pass(14);
+    check(HF_JOB_OVERDUE, 1, 0);
+    pass(2);
+    check(HF_JOB_REMOVED, 0, 0);
+    load_close(&load);
 }
 
 static void a_renamed_host_keeps_its_jobs(void **state)
@@ -137,6 +315,7 @@ static void a_renamed_host_keeps_its_jobs(void **state)
     listed[1] = OWN_KEY;
     pass(DAY + 10);
     check(HF_JOB_NEW, 1, 1);
+    assert_int_equal(count_silent_with_jobs(), 0);
     listed[1] = NULL;
     pass(10);
     check(HF_JOB_NEW, 1, 0);
@@ -173,7 +352,6 @@ after_an_outage_a_job_has_two_minutes_but_an_alarm_stays(void **state)
     check(HF_JOB_OVERDUE, 1, 0);
     wait_ms(20 * HF_PERIOD_MINUTE);
     check(HF_JOB_OVERDUE, 1, 0);
-    schedule = "@yearly";
     load_close(&load);
 }
 
@@ -181,7 +359,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_removed_line_is_a_problem_until_it_is_back),
-        cmocka_unit_test(a_dead_host_takes_only_its_own_jobs_with_it),
+        cmocka_unit_test(a_silent_host_stands_for_its_own_jobs),
+        cmocka_unit_test(a_silent_list_does_not_hide_the_job_of_a_live_host),
+        cmocka_unit_test(a_silent_host_without_own_jobs_goes_after_a_day),
+        cmocka_unit_test(so_does_a_host_that_cannot_be_revoked),
+        cmocka_unit_test(a_revoked_host_takes_only_its_own_jobs_with_it),
+        cmocka_unit_test(a_revocation_also_retires_an_unlisted_job),
+        cmocka_unit_test(a_replacement_drops_only_a_machine_that_is_gone),
+        cmocka_unit_test(an_ephemeral_host_leaves_and_returns_without_alarm),
+        cmocka_unit_test(the_fleet_job_of_an_ephemeral_host_stays_a_problem),
         cmocka_unit_test(a_renamed_host_keeps_its_jobs),
         cmocka_unit_test(neither_an_outage_nor_a_step_of_the_clock_counts),
         cmocka_unit_test(

@@ -41,6 +41,7 @@ int lockctl_join_token_create(struct lockctl *ctl)
     in->token.uses =
         options->uses.is_given ? (uint32_t)options->uses.number : 1;
     in->token.replaces = options->replaces;
+    in->token.is_ephemeral = options->is_ephemeral;
     in->ttl_ms = options->ttl.is_given
                      ? hf_duration_to_ms_up(options->ttl.duration)
                      : TTL_DEFAULT_MS;
@@ -128,8 +129,9 @@ int lockctl_join_token_ls(struct lockctl *ctl)
 
         table_add(&table, token->id);
         table_add(&table, hf_enrollment_state_names[token->state]);
-        table_addf(&table, "%s%s", token->names,
-                   token->replaces ? " (replace)" : "");
+        table_addf(&table, "%s%s%s", token->names,
+                   token->replaces ? " (replace)" : "",
+                   token->is_ephemeral ? " (ephemeral)" : "");
         table_addf(&table, "%u/%u", token->used, token->uses);
         table_add(&table, hf_utc_print_ms(token->expires_ms, 0).text);
     }
@@ -215,7 +217,8 @@ static void print_hosts_table(struct lockctl *ctl,
         table_add(&table, print_sync(ctl, find_sync(synced, host)).text);
         table_add(&table, hf_utc_print_ms(host->issued_ms, 0).text);
         table_add(&table, hf_utc_print_ms(host->expires_ms, 0).text);
-        table_add(&table, host->token[0] ? host->token : "-");
+        table_addf(&table, "%s%s", host->token[0] ? host->token : "-",
+                   host->is_ephemeral ? " (ephemeral)" : "");
     }
     table_finish(&table, terminal_width(), &ctl->out);
 }

@@ -342,8 +342,8 @@ static void add_hosts_json(const struct hf_cron_hosts_out *hosts,
     hf_json_array_end(json);
 }
 
-/* Returns how many hosts have a problem. Silence is none, because hosts come
- * and go. */
+/* Returns how many hosts have a problem. Silence is one only for a host with
+ * jobs of its own. */
 static size_t print_hosts(struct lockctl *ctl,
                           const struct hf_cron_hosts_out *hosts)
 {
@@ -351,20 +351,23 @@ static size_t print_hosts(struct lockctl *ctl,
 
     for (size_t i = 0; i < hosts->count; i++) {
         const struct hf_cron_host *host = &hosts->items[i];
+        bool is_problem = !host->is_silent || host->has_own_jobs;
 
-        problems += !host->is_silent;
+        problems += is_problem;
         if (ctl->options.is_json)
             continue;
         if (!host->is_silent)
             hf_escape_line(&ctl->out, "%s: %s (see lockctl doctor there)",
-                           hf_host_name(host->identity, host->host),
-                           host->problem);
-        else if (!ctl->options.is_check)
+                           hf_host_name(host->identity, host->host), host->problem);
+        else if (is_problem || !ctl->options.is_check)
             hf_escape_line(&ctl->out,
                            "%s: silent, last seen %s ago; is the host up, and "
-                           "its cron running?",
+                           "its cron running?%s",
                            hf_host_name(host->identity, host->host),
-                           age_print(now_ms(ctl) - host->seen_ms).text);
+                           age_print(now_ms(ctl) - host->seen_ms).text,
+                           is_problem ? " It has jobs of its own; if it has "
+                                        "left, use lockctl host revoke"
+                                      : "");
     }
     return problems;
 }

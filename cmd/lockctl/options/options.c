@@ -305,6 +305,11 @@ static const struct hf_opt join_token_options[] = {
         .help = "Allow the name even if it is in use or was revoked. Using "
                 "the token revokes all earlier certificates of that name. "
                 "The token has one use, and --names must be one exact name.")
+    OPT(is_ephemeral, FLAG, .names = "ephemeral",
+        .summary = "Let the hosts leave without an alarm.",
+        .help = "When such a host falls silent, its lists and its own jobs are "
+                "dropped without an alarm. Its certificate stays valid, and "
+                "its next sync brings them back.")
     HF_OPT_END,
 };
 

@@ -46,6 +46,7 @@ struct lockctl_options {
     bool is_html;
     bool is_dry_run;
     bool replaces;
+    bool is_ephemeral;
     bool is_yes;
     bool is_forced;
     bool is_now;

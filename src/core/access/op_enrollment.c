@@ -140,9 +140,10 @@ static void create_token(const struct hf_op *op, struct change *change)
     change->token.expires_ms = now_ms(op) + in->ttl_ms;
     change->writes_token = true;
     snprintf(change->action, sizeof(change->action),
-             "join token %s: made %s %s, uses %u, until %s", in->token.id,
+             "join token %s: made %s %s%s, uses %u, until %s", in->token.id,
              in->token.replaces ? "to replace" : "for", in->token.names,
-             in->token.uses, hf_utc_print_ms(change->token.expires_ms, 0).text);
+             in->token.is_ephemeral ? " (ephemeral)" : "", in->token.uses,
+             hf_utc_print_ms(change->token.expires_ms, 0).text);
 }
 
 static enum hf_err revoke_token(const struct hf_op *op, struct change *change,
@@ -227,6 +228,7 @@ static enum hf_err take_name(const struct hf_op *op, struct change *change,
             "use a token from lockctl join-token create --replace --names=%s",
             host.name, host.name);
     }
+    host.is_ephemeral = change->token.is_ephemeral;
     change->token.used++;
     change->writes_token = true;
     put_host(change, &host, "enrolled with the join token ");

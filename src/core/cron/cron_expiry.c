@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/op.h"
 
@@ -21,7 +22,7 @@
 /* A delayed run asks at least once a minute. */
 #define CATCH_UP_MS (2 * HF_PERIOD_MINUTE)
 
-enum { READ_MISSING_JOB, READ_ORPHANED_JOB, WRITE_JOB, READ_LIST, WRITE_LIST };
+enum { READ_JOB, WRITE_JOB, READ_LIST, WRITE_LIST };
 
 static int64_t now_ms(const struct hf_core *core)
 {
@@ -54,24 +55,75 @@ static bool is_long_ago(const struct hf_core *core, struct hf_time at)
     return hf_time_reached(hf_time_add(at, ABSENCE), core->now);
 }
 
+/* Return whether a revocation covers what `identity` had at `at_ms`. */
+static bool is_revoked(const struct hf_core *core, const char *identity,
+                       int64_t at_ms, struct hf_revocation *revocation)
+{
+    const struct hf_core_classes *policy = core->classes;
+
+    return policy->find_revocation &&
+           policy->find_revocation(policy->revocations, identity, revocation) &&
+           at_ms <= revocation->at_ms;
+}
+
 static bool has_expired(const struct hf_core *core,
                         const struct hf_crontab *list)
 {
-    return list->record.silent_ms && is_long_ago(core, list->changed_at) &&
-           list->record.silent_ms + SILENT_LIST_KEPT_MS <= now_ms(core);
+    const struct hf_cron_record *record = &list->record;
+    bool is_absent = is_long_ago(core, list->changed_at);
+    struct hf_revocation revocation;
+
+    /* A replacement may be the same machine, which then goes on with its lists.
+     */
+    if (record->issued_ms &&
+        is_revoked(core, record->identity, record->issued_ms, &revocation))
+        return !revocation.is_replacement || is_absent || record->silent_ms;
+    if (record->is_ephemeral)
+        return is_absent;
+    return is_absent && record->silent_ms &&
+           record->silent_ms + SILENT_LIST_KEPT_MS <= now_ms(core) &&
+           !(record->issued_ms &&
+             hf_cron_index_has_own_jobs(&core->jobs.cron, list));
 }
 
-/* Whether the job runs for one host only, and all lists that have it have
- * expired. */
-static bool is_orphaned(const struct hf_core *core,
-                        const struct hf_job_entry *job)
+/* Whether the owner of the key was revoked after all that the job has done. */
+static bool has_revoked_owner(const struct hf_core *core,
+                              const struct hf_job_entry *job)
 {
+    const struct hf_job_facts *facts = &job->facts;
+    int64_t at_ms = MAX(facts->active_ms, facts->listed_ms);
+    struct hf_revocation revocation;
+    char owner[HF_KEY_SIZE];
+
+    if (facts->due.every_ms)
+        at_ms = MAX(at_ms, facts->due.since_ms);
+    snprintf(owner, sizeof(owner), "%.*s", (int)hf_key_owner_size(job->key),
+             job->key + strlen(HF_KEY_LOCAL));
+    return is_revoked(core, owner, at_ms, &revocation) &&
+           !revocation.is_replacement;
+}
+
+static bool is_retired(const struct hf_job_entry *job)
+{
+    const struct hf_job_facts *facts = &job->facts;
+
+    return facts->due.is_forgotten && !facts->listed_ms &&
+           !facts->has_failures &&
+           (!facts->is_unfinished || hf_job_entry_is_held(job));
+}
+
+bool hf_cron_is_orphaned(const struct hf_core *core,
+                         const struct hf_job_entry *job)
+{
+    bool is_own = hf_key_owner_size(job->key);
     const struct hf_crontab_entry *line;
 
-    if (!job || !job->facts.listed_ms ||
-        !hf_key_is_of_other(job->key, "nobody"))
+    if (is_own ? is_retired(job)
+               : !job->facts.listed_ms || job->facts.is_removed)
         return false;
     line = hf_cron_index_lines(&core->jobs.cron, job->key);
+    if (!line)
+        return is_own && has_revoked_owner(core, job);
     while (line && has_expired(core, line->list))
         line = line->next;
     return !line;
@@ -87,65 +139,54 @@ static bool is_removed(const struct hf_core *core,
 
 /* ---- finding the next change --------------------------------------------- */
 
-static void read_job(struct hf_op *op, const struct hf_job_entry *job,
-                     int state)
-{
-    snprintf(op->u.cron_expiry.key, HF_KEY_SIZE, "%s", job->key);
-    op->u.cron_expiry.revision = job->changed;
-    op->state = state;
-    hf_job_send_read(op, job->key);
-}
-
 static void send_for_list(struct hf_op *op, const struct hf_crontab *list)
 {
-    const char *path = op->u.cron_expiry.path;
+    char *path = op->u.cron_expiry.path;
 
+    memcpy(path, list->path, HF_CRON_PATH_SIZE);
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, path, list->changed);
     op->u.cron_expiry.revision = list->changed;
-    op->state = list->record.silent_ms ? WRITE_LIST : READ_LIST;
-    if (list->record.silent_ms)
+    op->state = has_expired(op->core, list) ? WRITE_LIST : READ_LIST;
+    if (op->state == WRITE_LIST)
         hf_txn_delete(&op->txn, HF_THEN, path);
     else
         (void)hf_txn_get(&op->txn, HF_THEN, path);
     hf_op_send(op, &op->txn.send);
 }
 
-/* Retire the next orphaned job of the current list, or else change that list.
- */
-static void expire_list(struct hf_op *op, const struct hf_crontab *list)
+/* Without the list, nothing would show that those jobs are orphaned. */
+static bool has_orphans(const struct hf_core *core,
+                        const struct hf_crontab *list)
 {
-    while (op->u.cron_expiry.next < list->count) {
-        const struct hf_job_entry *job = hf_job_index_find(
-            &op->core->jobs, list->lines[op->u.cron_expiry.next++].key);
+    for (size_t i = 0; i < list->count; i++) {
+        const struct hf_job_entry *job =
+            hf_job_index_find(&core->jobs, list->lines[i].key);
 
-        if (is_orphaned(op->core, job)) {
-            read_job(op, job, READ_ORPHANED_JOB);
-            return;
-        }
+        if (job && hf_cron_is_orphaned(core, job))
+            return true;
     }
-    send_for_list(op, list);
+    return false;
 }
 
 static bool needs_expiry(const struct hf_core *core,
                          const struct hf_crontab *list)
 {
-    return list->record.silent_ms ? has_expired(core, list)
-                                  : is_long_ago(core, list->changed_at);
+    if (has_expired(core, list))
+        return !has_orphans(core, list);
+    return !list->record.silent_ms && is_long_ago(core, list->changed_at);
 }
 
 static void expire_next_list(struct hf_op *op)
 {
     const struct hf_cron_index *index = &op->core->jobs.cron;
-    char *path = op->u.cron_expiry.path;
+    const char *path = op->u.cron_expiry.path;
 
     for (size_t at = hf_cron_index_seek(index, path); at < index->count; at++) {
         const struct hf_crontab *list = index->crontabs[at];
 
         if (strcmp(list->path, path) != 0 && needs_expiry(op->core, list)) {
-            memcpy(path, list->path, HF_CRON_PATH_SIZE);
-            op->u.cron_expiry.next = 0;
-            expire_list(op, list);
+            send_for_list(op, list);
             return;
         }
     }
@@ -155,34 +196,22 @@ static void expire_next_list(struct hf_op *op)
 static void expire_next_job(struct hf_op *op)
 {
     const struct hf_job_index *index = &op->core->jobs;
-    const char *key = op->u.cron_expiry.key;
+    char *key = op->u.cron_expiry.key;
 
     for (size_t at = hf_job_index_seek(index, key); at < index->count; at++) {
         const struct hf_job_entry *job = index->entries[at];
 
-        if ((is_removed(op->core, job) || job->is_newly_overdue) &&
+        if ((is_removed(op->core, job) || job->is_newly_overdue ||
+             job->is_orphaned) &&
             strcmp(job->key, key) != 0) {
-            read_job(op, job, READ_MISSING_JOB);
+            snprintf(key, HF_KEY_SIZE, "%s", job->key);
+            op->u.cron_expiry.revision = job->changed;
+            op->state = READ_JOB;
+            hf_job_send_read(op, job->key);
             return;
         }
     }
     expire_next_list(op);
-}
-
-/* Go on after the change of a job. The path is "" until the lists have their
- * turn. */
-static void go_on(struct hf_op *op)
-{
-    const char *path = op->u.cron_expiry.path;
-    const struct hf_crontab *list =
-        hf_cron_index_find(&op->core->jobs.cron, path);
-
-    if (!path[0])
-        expire_next_job(op);
-    else if (list && needs_expiry(op->core, list))
-        expire_list(op, list);
-    else
-        expire_next_list(op);
 }
 
 /* ---- making a change ----------------------------------------------------- */
@@ -192,6 +221,7 @@ static void change_job(struct hf_op *op)
     const struct hf_job_entry *entry =
         hf_job_index_find(&op->core->jobs, op->u.cron_expiry.key);
     struct hf_job job;
+    bool is_orphaned;
 
     if (!entry || hf_job_remember(op, hf_txn_record(&op->txn, 0)) ||
         op->job.revision != op->u.cron_expiry.revision) {
@@ -199,12 +229,11 @@ static void change_job(struct hf_op *op)
         return;
     }
     hf_job_get(op, &job);
-    if (op->state == READ_MISSING_JOB) {
-        job.is_removed |= is_removed(op->core, entry);
-        job.was_overdue |= entry->is_newly_overdue;
-    } else {
+    is_orphaned = hf_cron_is_orphaned(op->core, entry);
+    job.is_removed |= is_orphaned || is_removed(op->core, entry);
+    job.was_overdue |= entry->is_newly_overdue;
+    if (is_orphaned && hf_key_owner_size(entry->key))
         hf_job_retire(&job, hf_job_entry_is_held(entry), now_ms(op->core));
-    }
     op->state = WRITE_JOB;
     hf_job_send_write(op, &job);
 }
@@ -240,7 +269,7 @@ static void answer(struct hf_op *op, struct hf_send *send)
         !op->core->jobs.is_loaded)
         hf_op_end(op);
     else if (op->state == WRITE_JOB)
-        go_on(op);
+        expire_next_job(op);
     else if (op->state == WRITE_LIST)
         expire_next_list(op);
     else if (op->state == READ_LIST)

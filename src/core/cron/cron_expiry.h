@@ -3,9 +3,14 @@
  * The expiry pass writes down what hosts have stopped saying:
  *
  * - A list that was not sent for 15 minutes is *silent*.
- * - A day later it is deleted, and the jobs that belong to its host are
- *   retired.
- * - A job that has been in no list for 15 minutes is *removed*.
+ * - A list has *expired* if its host is revoked, or a day after it became
+ *   silent. But a list with jobs of the host's own waits for the revocation, if
+ *   the host has a certificate. The list of an ephemeral or replaced host
+ *   expires instead of becoming silent.
+ * - A job is *orphaned* if all lists that have it have expired. It is retired
+ *   if it belongs to their host, and is otherwise *removed*. Then those lists
+ *   are deleted.
+ * - A job that has been in no list for 15 minutes is removed too.
  * - A job that was seen overdue is marked so. Just after an outage no other job
  *   is overdue, because delayed runs are still arriving.
  *
@@ -20,6 +25,7 @@
 #include "base/time.h"
 
 struct hf_core;
+struct hf_job_entry;
 
 /* It begins as zeros. */
 struct hf_cron_expiry {
@@ -38,6 +44,11 @@ void hf_cron_note_answer(struct hf_core *core, bool is_serving);
 /* Return when grants resumed, in ms since 1970, if that was within the last two
  * minutes. Otherwise return 0. */
 int64_t hf_cron_just_resumed_ms(const struct hf_core *core);
+
+/* Return whether the job is orphaned, and its record does not say so yet. An
+ * unlisted job of a revoked host counts too. */
+bool hf_cron_is_orphaned(const struct hf_core *core,
+                         const struct hf_job_entry *job);
 
 /* Start an expiry pass if one is due. The index of jobs must be current. */
 void hf_cron_expire(struct hf_core *core);

@@ -20,6 +20,9 @@ static const struct hf_field fields[] = {
     HF_FIELD(struct hf_cron_record, identity, TEXT, ALWAYS),
     HF_FIELD(struct hf_cron_record, seen_ms, I64, ALWAYS),
     HF_FIELD(struct hf_cron_record, silent_ms, I64, OPTIONAL),
+    HF_FIELD(struct hf_cron_record, issued_ms, I64, OPTIONAL),
+    HF_FIELD_AS("ephemeral", struct hf_cron_record, is_ephemeral, BOOL,
+                OPTIONAL),
     HF_CRON_LIST_FIELDS(struct hf_cron_record, list.),
     HF_FIELD_IGNORE_OTHERS,
 };
@@ -194,9 +197,32 @@ static bool add_lines(struct hf_cron_index *index, struct hf_crontab *crontab,
         line->schedule = hf_pack_text(&room, job->schedule);
         if (!link_line(index, line))
             return false;
+        if (!crontab->own_key && hf_key_owner_size(line->key))
+            crontab->own_key = line->key;
         crontab->count++;
     }
     return true;
+}
+
+static bool is_same_host(const struct hf_crontab *a, const struct hf_crontab *b)
+{
+    return !strncmp(a->path, b->path, strlen(HF_PATH_CRON) + HF_KEY_HASH_SIZE);
+}
+
+/* Set heard_ms in all lists of the host that has the list at position `at`. */
+static void update_heard(struct hf_cron_index *index, size_t at)
+{
+    struct hf_crontab **lists = index->crontabs;
+    int64_t heard_ms = 0;
+    size_t end;
+
+    while (at && is_same_host(lists[at - 1], lists[at]))
+        at--;
+    for (end = at; end < index->count && is_same_host(lists[end], lists[at]);
+         end++)
+        heard_ms = MAX(heard_ms, lists[end]->record.seen_ms);
+    while (at < end)
+        lists[at++]->heard_ms = heard_ms;
 }
 
 struct hf_crontab *hf_cron_index_put(struct hf_cron_index *index,
@@ -223,6 +249,7 @@ struct hf_crontab *hf_cron_index_put(struct hf_cron_index *index,
     memmove(&index->crontabs[at + 1], &index->crontabs[at],
             (index->count++ - at) * sizeof(*index->crontabs));
     index->crontabs[at] = crontab;
+    update_heard(index, at);
     return crontab;
 }
 
@@ -252,24 +279,36 @@ bool hf_cron_index_apply(struct hf_cron_index *index,
     return true;
 }
 
+bool hf_cron_index_has_own_jobs(const struct hf_cron_index *index,
+                                const struct hf_crontab *list)
+{
+    const struct hf_crontab_entry *line;
+
+    if (!list->own_key)
+        return false;
+    line = hf_cron_index_lines(index, list->own_key);
+    while (line && line->list->record.silent_ms)
+        line = line->next;
+    return !line || !list->record.silent_ms;
+}
+
 void hf_cron_index_take_host(const struct hf_cron_index *index, size_t *at,
                              struct hf_cron_host *to)
 {
     const struct hf_crontab *first = index->crontabs[*at];
-    const size_t host_size = strlen(HF_PATH_CRON) + sizeof(to->id);
     const char *problem = "";
     uint64_t more = 0;
 
-    *to = (struct hf_cron_host){.is_silent = true};
+    *to = (struct hf_cron_host){.seen_ms = first->heard_ms, .is_silent = true};
     memcpy(to->id, first->path + strlen(HF_PATH_CRON), sizeof(to->id) - 1);
     memcpy(to->identity, first->record.identity, sizeof(to->identity));
     memcpy(to->host, first->record.list.host, sizeof(to->host));
-    for (; *at < index->count &&
-           strncmp(index->crontabs[*at]->path, first->path, host_size) == 0;
+    for (; *at < index->count && is_same_host(index->crontabs[*at], first);
          (*at)++) {
         const struct hf_cron_record *record = &index->crontabs[*at]->record;
 
-        to->seen_ms = MAX(to->seen_ms, record->seen_ms);
+        to->has_own_jobs |=
+            hf_cron_index_has_own_jobs(index, index->crontabs[*at]);
         if (record->silent_ms)
             continue;
         to->is_silent = false;

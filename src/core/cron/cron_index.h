@@ -21,6 +21,9 @@ struct hf_cron_record {
     char identity[HF_IDENTITY_SIZE];
     int64_t seen_ms;   /* when the host last sent it */
     int64_t silent_ms; /* when an expiry pass found the host silent, or 0 */
+    /* These are as in struct hf_caller. */
+    int64_t issued_ms;
+    bool is_ephemeral;
 };
 
 struct hf_crontab_entry {
@@ -50,6 +53,8 @@ struct hf_crontab {
     struct hf_zone zone;
     uint64_t changed;          /* the revision of the record's last change */
     struct hf_time changed_at; /* when the index got that change */
+    int64_t heard_ms;          /* the latest seen_ms of its host's lists */
+    const char *own_key; /* its first key below local/IDENTITY/, or NULL */
     size_t count;
     struct hf_crontab_entry lines[];
 };
@@ -100,6 +105,11 @@ const struct hf_crontab *hf_cron_index_find(const struct hf_cron_index *index,
  * changes. */
 struct hf_crontab_entry *hf_cron_index_lines(const struct hf_cron_index *index,
                                              const char *key);
+
+/* Return whether the list has jobs that run only for its host. Those of a host
+ * that was renamed count only in its new list. */
+bool hf_cron_index_has_own_jobs(const struct hf_cron_index *index,
+                                const struct hf_crontab *list);
 
 /* Describe the host whose first list is at position *at, and move *at to the
  * next host. */

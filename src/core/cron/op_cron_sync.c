@@ -183,7 +183,10 @@ static bool has_room_for_list(const struct hf_op *op)
 static bool put_list(struct hf_op *op)
 {
     struct hf_cron_record record = {.list = op->request->in.cron,
-                                    .seen_ms = now_ms(op)};
+                                    .seen_ms = now_ms(op),
+                                    .issued_ms = op->request->caller.issued_ms,
+                                    .is_ephemeral =
+                                        op->request->caller.is_ephemeral};
     const char *path = op->u.cron_sync.paths[record.list.part];
     struct hf_value *value = &op->job.value;
     enum hf_err err;

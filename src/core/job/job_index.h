@@ -22,6 +22,7 @@ struct hf_job_entry {
     struct hf_job_facts facts;
     bool has_output;
     bool is_newly_overdue; /* It was seen overdue, and its record lacks that. */
+    bool is_orphaned;      /* as hf_cron_is_orphaned last said */
     /* When the index first had the time from which facts.due counts. */
     struct hf_time due_seen_at;
     /* When the job was last seen in a list, or else first had facts.listed_ms.

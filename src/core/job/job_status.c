@@ -160,6 +160,15 @@ static int64_t next_run(const struct hf_job_situation *situation,
     return next_ms;
 }
 
+/* A job that runs only for one host is not overdue if that host may have died
+ * before `at_ms`. Its silence is reported instead. Without an arbiter, no host
+ * is ever heard. */
+static bool awaits_host(const struct hf_crontab_entry *line, int64_t at_ms)
+{
+    return line && hf_key_owner_size(line->key) && line->list->heard_ms &&
+           line->list->heard_ms < at_ms;
+}
+
 static void find_missed_time(const struct hf_job_situation *situation,
                              struct hf_job_status *status)
 {
@@ -171,20 +180,25 @@ static void find_missed_time(const struct hf_job_situation *situation,
     int64_t grace_ms = situation->is_held ? GRACE_WHILE_RUNNING_MS : GRACE_MS;
 
     status->is_overdue =
-        due_ms <= situation->now_ms - grace_ms - status->line->delay_ms;
+        due_ms <= situation->now_ms - grace_ms - status->line->delay_ms &&
+        !awaits_host(status->line,
+                     due_ms + status->line->delay_ms + HF_PERIOD_MINUTE);
     if (status->is_overdue)
         status->missed_ms = due_ms;
 }
 
 /* A freeze in the expected interval may have skipped the run, so the interval
  * then begins again at its end. */
-static bool has_missed_interval(const struct hf_job_situation *situation)
+static bool has_missed_interval(const struct hf_job_situation *situation,
+                                const struct hf_crontab_entry *line)
 {
     struct hf_due due = hf_due_at(situation->facts.due, situation->now_ms);
     int64_t from_ms = situation->now_ms - due.age_ms;
 
     if (!due.is_overdue || due.age_ms < 0)
         return due.is_overdue;
+    if (awaits_host(line, from_ms + due.every_ms))
+        return false;
     while (from_ms && from_ms < situation->now_ms - due.every_ms)
         from_ms = end_of_freeze(situation, from_ms, from_ms + due.every_ms);
     return !from_ms;
@@ -230,7 +244,7 @@ static void check_overdue(const struct hf_job_situation *situation,
     if (status->line &&
         !(status->line->has_interval && situation->facts.due.every_ms))
         find_missed_time(situation, status);
-    status->is_overdue |= has_missed_interval(situation);
+    status->is_overdue |= has_missed_interval(situation, status->line);
 }
 
 /* Return whether an outage has just ended, which may have delayed a run. */

@@ -157,6 +157,8 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
         entry->is_newly_overdue = true;
         op->core->cron_expiry.next_at = op->core->now;
     }
+    if (in->is_poll)
+        entry->is_orphaned = hf_cron_is_orphaned(op->core, entry);
     if (situation.lines)
         entry->listed_at = op->core->now;
     if (!in->after[0])
@@ -181,6 +183,7 @@ static void count_hosts(struct hf_op *op)
 
         hf_cron_index_take_host(lists, &at, &host);
         out->silent_hosts += host.is_silent;
+        out->silent_hosts_with_jobs += host.is_silent && host.has_own_jobs;
         out->failing_hosts += host.problem[0] != '\0';
     }
 }

@@ -34,8 +34,10 @@ END
     on web1 'useradd -m -G holdfast app; lockctl cron convert app | crontab -u app -' <<<'* * * * * true # job: deleted'
     on web1 'lockctl cron convert shop/prod >/etc/cron.d/shop.cron' <<<'* * * * * root true # job: never'
     on web3 'lockctl cron convert shop/prod >/etc/cron.d/alone' <<<'* * * * * root true # job: alone'
+    on web3 'lockctl cron convert shop/prod >/etc/cron.d/own' <<<'* * * * * root true # job: own'
+    on web3 "sed -i 's/^LOCKRUN_OPTIONS=.*/LOCKRUN_OPTIONS=--class=default/' /etc/cron.d/own"
     slowly 480 all_have_synced
-    for job in deleted alone; do slowly 360 on locks "lockctl jobs $job | grep ' ok .*[*]'"; done
+    for job in deleted alone own; do slowly 360 on locks "lockctl jobs $job | grep ' ok .*[*]'"; done
     on locks 'lockctl jobs --check'
 }
 
@@ -66,7 +68,7 @@ END
     slowly 300 on locks 'lockctl host ls | grep "^web3 .*(silent)"'
     exits 0 'web3: silent' web1 'lockctl jobs'
     [ "$(grep -c ': silent' <<<"$output")" = 1 ]
-    exits 1 '' web1 'lockctl jobs --check'
+    exits 1 'web3: silent' web1 'lockctl jobs --check'
     [ "$(grep -oP '^\S*/\K\w+' <<<"$output" | sort | xargs)" = 'alone deleted dropped never' ]
 }
 

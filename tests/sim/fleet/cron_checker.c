@@ -307,6 +307,10 @@ static bool is_overdue(const struct cron_line *line, int64_t at, int64_t margin)
 {
     int64_t latest = at - GRACE - line->jitter - margin;
 
+    /* A host's own job is overdue only if the host has been heard since. */
+    if (line->kind == LINE_OF_HOST)
+        latest = MIN(latest,
+                     last_sync(0, at, margin) - line->jitter - MINUTE - margin);
     if (unlisted_at(line, -margin) <= at + margin ||
         interval_meets(line->freeze, at - margin, at + margin))
         return false;
@@ -431,13 +435,16 @@ void cron_check_jobs(const struct hf_jobs_out *jobs, int64_t at)
 {
     if (may_have_forgotten(at))
         return;
-    /* The lines are in the order of their keys, like the answer. */
     for (size_t i = 0; i < CRON_LINES; i++) {
         const struct cron_line *line = &cron_plan.lines[i];
+        size_t j = 0;
 
-        if (i == jobs->count || strcmp(jobs->items[i].last.key, line->key) != 0)
+        while (j < jobs->count &&
+               strcmp(jobs->items[j].last.key, line->key) != 0)
+            j++;
+        if (j == jobs->count)
             verdict_fail("unlisted", "%s is not among the jobs", line->key);
-        check_job(line, &jobs->items[i], at);
+        check_job(line, &jobs->items[j], at);
     }
 }
 

@@ -14,6 +14,7 @@
  *     outage explains that.
  *   refused: a request fails or a job is stopped, although there is no outage.
  *   missed: a job is no problem, although a run is missing beyond the grace.
+ *     For a job of one host, that host must have been heard since.
  *   removed: a job is no problem, although no host has listed it for long.
  *   alarm: a job has a problem for which there is no cause.
  *   hasty: a job becomes overdue just after an outage.

@@ -61,8 +61,6 @@ static void draw_line(struct hf_sim_random *random, struct cron_line *line)
     static const int64_t lengths[] = {50 * MS, 50 * MS, 5 * SECOND, 90 * SECOND,
                                       30 * MINUTE};
 
-    snprintf(line->key, sizeof(line->key), "shop/cron/line%02d",
-             (int)(line - cron_plan.lines));
     line->every = PICK(random, intervals);
     line->phase = local_minute(draw_time(random)) % line->every;
     if (line->every == DAY)
@@ -72,6 +70,10 @@ static void draw_line(struct hf_sim_random *random, struct cron_line *line)
         snprintf(line->schedule, sizeof(line->schedule), "%d-59/%d * * * *",
                  line->phase, line->every);
     line->kind = (enum cron_line_kind)choose(random, CHOICE_CRON_LINE);
+    snprintf(line->key, sizeof(line->key), "%s%s/cron/line%02d",
+             line->kind == LINE_OF_HOST ? "local/cert:" : "",
+             line->kind == LINE_OF_HOST ? fleet.hosts[0].machine->name : "shop",
+             (int)(line - cron_plan.lines));
     line->has_deaths = one_in(random, 5);
     /* People run by hand what an outage has just cost. */
     line->by_hand_at = one_in(random, 3)

@@ -37,7 +37,7 @@ struct interval {
 
 struct cron_line {
     enum cron_line_kind kind;
-    char key[32];
+    char key[64];
     char schedule[32];
     /* It is due when the local minute of the day, modulo `every`, is `phase`.
      */

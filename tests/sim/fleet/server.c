@@ -85,11 +85,10 @@ static char *unix_names(struct arbiter_platform *platform,
 static enum hf_err read_forwarded(struct arbiter_platform *platform,
                                   const char *header,
                                   char identity[HF_IDENTITY_SIZE],
-                                  time_t *issued, time_t *expires)
+                                  struct hf_peer *client)
 {
     (void)platform;
-    *issued = 0;
-    *expires = 0;
+    *client = (struct hf_peer){.kind = HF_PEER_TLS};
     snprintf(identity, HF_IDENTITY_SIZE, "%s", header);
     return strncmp(header, "cert:", strlen("cert:")) == 0 ? HF_ERR_OK
                                                           : HF_ERR_USAGE;

@@ -11,3 +11,5 @@ holdfast_removed_servers: []
 # Whether a host without credentials takes over its name from an earlier machine, whose
 # certificates are then revoked. Set it for a run after you have reinstalled a host.
 holdfast_replace: false
+# Whether a host that enrolls now may later leave without an alarm.
+holdfast_ephemeral: false

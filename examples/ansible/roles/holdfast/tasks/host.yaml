@@ -22,6 +22,7 @@
       ansible.builtin.command: >-
         lockctl join-token create --names={{ holdfast_name | quote }} --ttl=1h
         {{ '--replace' if holdfast_replace | bool else '' }}
+        {{ '--ephemeral' if holdfast_ephemeral | bool else '' }}
       delegate_to: "{{ groups.holdfast_servers[0] }}"
       register: holdfast_token
       changed_when: true
