@@ -40,6 +40,7 @@ static void check_certificates(const struct daemon *daemon,
                   "lockctl host renew there",
                   "hosts whose certificates expire within 30 days: %zu",
                   daemon->expiry.count);
+    hf_health_defer(health, HF_CHECK_HOSTS, "");
 }
 
 static void check_backup(const struct daemon *daemon, struct hf_health *health)
@@ -58,6 +59,8 @@ static void check_backup(const struct daemon *daemon, struct hf_health *health)
                       "see journalctl -u holdfast-snapshot there",
                       "the last backup left this server %s ago",
                       hf_duration_print(hf_duration_ms(age * 1000)).text);
+    if (!sent)
+        hf_health_defer(health, HF_CHECK_BACKUP, "");
 }
 
 /* The checks "snapshot" and "backup". A backup needs a snapshot, so it is
@@ -78,7 +81,9 @@ static void check_snapshot(const struct daemon *daemon,
                       "see journalctl -u holdfast-snapshot there",
                       "this server's last snapshot of etcd is %s old",
                       hf_duration_print(hf_duration_ms(age * 1000)).text);
-    if (saved && age <= SNAPSHOT_OLD_S)
+    if (!saved)
+        hf_health_defer(health, HF_CHECK_SNAPSHOT, "");
+    else if (age <= SNAPSHOT_OLD_S)
         check_backup(daemon, health);
 }
 

@@ -238,6 +238,19 @@ static const struct hf_field NOTIFIER_out[] = {
     MEMBER("webhook", out.webhook, TEXT, ALWAYS),
     HF_FIELD_IGNORE_OTHERS,
 };
+static const struct hf_field NOTIFY_LOG_PUT_in[] = {
+    HF_FIELD_STRING_AS("notify_log", struct hf_request, in.notify_log.text,
+                       OPTIONAL, HF_NOTIFY_LOG_SIZE),
+    HF_FIELD_END,
+};
+#define NOTIFY_LOG_PUT_out nothing
+#define NOTIFY_LOG_SHOW_in SHOW_in
+static const struct hf_field NOTIFY_LOG_SHOW_out[] = {
+    HF_FIELD_STRING_AS("notify_log", struct hf_request, out.notify_log.text,
+                       OPTIONAL, HF_NOTIFY_LOG_SIZE),
+    MEMBER("resumed_ms", out.notify_log.resumed_ms, I64, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
 static const struct hf_field REVOKE_in[] = {
     MEMBER("identity", in.policy.identity, TEXT, ALWAYS),
     MEMBER("dry_run", in.policy.dry_run, BOOL, OPTIONAL), HF_FIELD_END};
@@ -381,6 +394,7 @@ const struct hf_field hf_job_info_fields[] = {
     JOB_INFO("schedule", schedule, TEXT),
     JOB_INFO("listing_hosts", listing_hosts, U32),
     JOB_INFO("next_ms", next_ms, I64),
+    JOB_INFO("skipped_ms", skipped_ms, I64),
     JOB_INFO("every_ms", due.every_ms, I64),
     JOB_INFO("ok_ms", due.ok_ms, I64),
     JOB_INFO("overdue", due.is_overdue, BOOL),

@@ -27,6 +27,7 @@ static const struct hf_field check_fields[] = {
     HF_FIELD_NAMES(struct hf_check, scope, OPTIONAL, scope_names),
     HF_FIELD(struct hf_check, server, TEXT, OPTIONAL),
     HF_FIELD(struct hf_check, off, BOOL, OPTIONAL),
+    HF_FIELD(struct hf_check, can_wait, BOOL, OPTIONAL),
     HF_FIELD_NAMES(struct hf_check, level, ALWAYS, level_names),
     HF_FIELD(struct hf_check, text, TEXT, ALWAYS),
     HF_FIELD(struct hf_check, found, TEXT, ALWAYS),
@@ -118,7 +119,7 @@ void hf_health_add(struct hf_health *health, enum hf_check_id id,
 
     if (!check || level < check->level)
         return;
-    check->off = false;
+    check->off = check->can_wait = false;
     if (level > check->level) {
         check->level = level;
         check->found[0] = '\0';
@@ -132,12 +133,23 @@ void hf_health_add(struct hf_health *health, enum hf_check_id id,
              check->remedy[0] ? "; " : "", check->remedy);
 }
 
+void hf_health_defer(struct hf_health *health, enum hf_check_id id,
+                     const char *cluster)
+{
+    struct hf_check *check = hf_health_find(health, id, cluster);
+
+    if (check)
+        check->can_wait = check->level == HF_CHECK_WARNING;
+}
+
 void hf_health_add_expiry(struct hf_health *health, enum hf_check_id id,
                           const char *cluster, const char *what,
                           int64_t expires, const char *remedy)
 {
     int64_t left = expires - health->now_ms / 1000;
     long long days = left / 86400;
+    const struct hf_check *before = hf_health_find(health, id, cluster);
+    bool is_urgent = days < 7 || (before && before->level && !before->can_wait);
 
     if (expires <= 0)
         hf_health_add_off(health, id, cluster);
@@ -149,6 +161,8 @@ void hf_health_add_expiry(struct hf_health *health, enum hf_check_id id,
                       left < HF_EXPIRES_SOON_S ? HF_CHECK_WARNING : HF_CHECK_OK,
                       remedy, "%s expires in %lld day%s", what, days,
                       days == 1 ? "" : "s");
+    if (!is_urgent)
+        hf_health_defer(health, id, cluster);
 }
 
 static void copy_host(char to[HF_SERVER_NAME_SIZE], const char *address)

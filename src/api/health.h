@@ -39,6 +39,9 @@ struct hf_check {
      * entry has this result as its cause. It is "" if there is none. */
     char server[HF_SERVER_NAME_SIZE];
     bool off; /* there is nothing to check, and the level is OK */
+    /* The warning is about what was never set up, or about an expiry that is a
+     * week or more away. */
+    bool can_wait;
     enum hf_check_level level;
     char found[HF_ERROR_TEXT_MAX];
     char remedy[HF_ERROR_TEXT_MAX]; /* the next step; "" if the level is OK */
@@ -101,6 +104,9 @@ void hf_health_add(struct hf_health *health, enum hf_check_id id,
  */
 void hf_health_add_off(struct hf_health *health, enum hf_check_id id,
                        const char *cluster);
+/* Set `can_wait` in the result that was just added. */
+void hf_health_defer(struct hf_health *health, enum hf_check_id id,
+                     const char *cluster);
 /* Add a result for the certificate `what`, which expires at `expires`, in
  * seconds since 1970. If that is not positive, the check is off. */
 void hf_health_add_expiry(struct hf_health *health, enum hf_check_id id,

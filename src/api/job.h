@@ -106,6 +106,9 @@ struct hf_job_info {
     uint32_t listing_hosts;
     /* The next scheduled time that no period or freeze skips, or 0. */
     int64_t next_ms;
+    /* During a freeze, the first scheduled time that has passed since the last
+     * run, or 0. */
+    int64_t skipped_ms;
     char cluster[HF_CLUSTER_NAME_SIZE];
     struct hf_recovery recovery;
     bool is_hidden; /* A class hides the key from some clients. */

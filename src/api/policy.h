@@ -35,6 +35,17 @@ struct hf_notifier_in {
     char undelivered[HF_NOTE_SIZE];
 };
 
+/* The input of NOTIFY_LOG_PUT, and the answer to NOTIFY_LOG_SHOW. */
+enum { HF_NOTIFY_LOG_SIZE = HF_STORE_VALUE_BYTES_MAX };
+struct hf_notify_log {
+    /* Only lockctl notify knows its format. It is NULL if there is none. The
+     * input is in the caller's memory; the request owns the answer. */
+    char *text;
+    /* In the answer: when the arbiter's last outage ended, or else when it
+     * started, in ms since 1970. */
+    int64_t resumed_ms;
+};
+
 /* The input of POLICY_APPLY and REVOKE. */
 struct hf_policy_in {
     bool force;   /* POLICY_APPLY: even from outdated files */

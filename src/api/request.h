@@ -128,6 +128,7 @@ struct hf_request {
         struct hf_advance_in advance;
         struct hf_policy_in policy;
         struct hf_notifier_in notifier;
+        struct hf_notify_log notify_log;
         struct hf_copier_in copier;
         struct hf_enrollment_in enrollment;
         /* The input of MAP_MOVE, which begins or finishes a change of the shard
@@ -191,6 +192,7 @@ struct hf_request {
         struct hf_quota_out quotas;
         struct hf_policy_out policy;
         struct hf_audit_sinks sinks;
+        struct hf_notify_log notify_log;
         char webhook[HF_WEBHOOK_SIZE]; /* NOTIFIER: a URL, or "" */
         struct hf_revocation revocation;
         struct hf_enrollment_out enrollment;

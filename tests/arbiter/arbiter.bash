@@ -78,6 +78,9 @@ exits() {
     [[ $status == "$1" && $output == *"$2"* ]]
 }
 
+# Lets every user lock in the class default, since the users of the tests lack the group holdfast.
+admit_all_users() { echo 'allow: [unix:*, cert:*]' >>"$D/classes/default.yaml"; }
+
 # as USER COMMAND...: run COMMAND as a user of /etc/passwd, with only its primary group.
 as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
 

@@ -33,8 +33,8 @@ teardown() { arbiter_teardown; }
 }
 
 @test "N34: only the metrics of a reader name a hidden job" {
-    echo '{reserves: [pay/*], allow: [cert:pay1]}' >classes/pay.yaml
-    echo 'reserves: [shop/*]' >classes/shop.yaml
+    declared '{reserves: [pay/*], allow: [cert:pay1]}' >classes/pay.yaml
+    declared 'reserves: [shop/*]' >classes/shop.yaml
     hosts_start pay1 web1 monitor
     arbiter_stop
     echo 'readers: [cert:monitor]' >arbiter.yaml
@@ -57,6 +57,7 @@ forged() {
 
 @test "no job joins the forged hold of another host, or of another user" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
+    admit_all_users
     hosts_start web1 mallory
     api mallory locks/t/remote -d "$(forged $$)" | grep token
     exits 75 'on mallory since' on web1 lockrun -n --nested=join --key=t/remote -- touch ran
@@ -189,6 +190,7 @@ on_machine() {
 @test "records of jobs that did not start obey freeze, quota and limit" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     declared 'quota: {rate: 1}' >classes/slow.yaml
+    admit_all_users
     hosts_start mallory
     lockctl freeze evil/ --until 1h --reason abuse
     api mallory not-started/evil/x/k -d '{"status":127}' | grep -F '"code":"frozen"'
@@ -208,6 +210,7 @@ on_machine() {
 
 @test "a job that changes its user still joins the hold that it runs under" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
+    admit_all_users
     arbiter_start
     export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=/nonexistent
     local caps=+setuid,+setgid

@@ -200,7 +200,8 @@ teardown() { arbiter_teardown; }
     state_is report paused
     operator jobs --check
     operator freeze report --until=6d --reason=longer
-    operator thaw report
+    exits 0 'it has skipped shop/prod/report, which was due at ' operator thaw report
+    [[ $output == *03:00* && $output != *other* ]]
     it_is 2 03:09
     operator jobs --check
     it_is 2 03:10

@@ -116,21 +116,60 @@ set_class() { declared "$2" >"classes/$1.yaml" && lockctl policy apply; }
     rm mode
     told ': 300 new$'
     told "^And $((300 - $(grep -c ^PROBLEM posted))) more"
-    (($(grep -c ^PROBLEM posted) > 80))
+    (($(grep -c ^PROBLEM posted) > 30))
     within 60 eval 'ask GET /health | grep "no message has failed"'
 }
 
-@test "one of two notifiers posts, and the other takes over with what is open" {
+has_logged() { ask GET "/v1/notify-log/$LOCK" | grep -F -- "$1"; }
+
+@test "N32: one of two notifiers posts; the other takes over, repeats nothing, and tells the ends" {
     set_class default '{ttl: {default: 10s, max: 10s}}'
     notifier_start
     first=$notifier
     told 'all is well'
     notifier_start
-    run lockrun --key t/n/k -- false
-    told 'PROBLEM job t/n/k'
+    for key in open mended brief; do run lockrun --key t/n/$key -- false; done
+    lockrun --key t/n/brief -- true
+    for key in open mended brief; do within 60 has_logged t/n/$key; done
+    echo 429 >mode
+    run lockrun --key t/n/untold -- false
+    within 60 grep -s 429 refused
     kill -9 "$first"
-    told 'summary: 1 new'
-    [ "$(grep -c '^PROBLEM' posted)" = 2 ]
+    rm mode
+    : >posted
+    lockrun --key t/n/mended -- true
+    told '^OVER job t/n/mended'
+    [ "$(grep -oE '^[A-Z][A-Z ]+job [^:]*|summary' posted | paste -sd,)" = 'PROBLEM job t/n/untold,OVER job t/n/mended' ]
+}
+
+@test "N31: after the whole machine was off, a single arbiter says from when to when" {
+    notifier_start
+    told 'all is well'
+    within 60 has_logged notify_log
+    kill -9 "$notifier"
+    arbiter_stop KILL || :
+    : >posted
+    # libc takes the place of jemalloc, with which libfaketime cannot start.
+    arbiter() {
+        LD_PRELOAD="$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) libc.so.6" FAKETIME=+20m \
+            FAKETIME_DONT_FAKE_MONOTONIC=1 exec env arbiter "$@"
+    }
+    arbiter_start --config="$D/arbiter.yaml"
+    notifier_start
+    told '^Jobs start again'
+    told '^WAS A PROBLEM outage: no job could start for about 20m.*, from 20.*Z to 20.*Z'
+    lacks posted 'all is well'
+}
+
+@test "N32: in the summary a pause is one line, and an expired waiver is named" {
+    set_class pay '{purpose: correctness, enforcement: advisory, quorum_loss: closed,
+        waiver: {owner: carol, expires: 2020-01-01, why: no fence yet}}'
+    for n in 1 2 3; do lockrun --key t/n/$n -- true; done
+    lockctl freeze t/n/ --until 1h --reason deploy
+    notifier_start
+    told 'summary: 1 paused, 1 to note$'
+    told '^PAUSED t/n/: for another .* \(deploy\)$'
+    told '^NOTE class pay: the waiver of carol has expired on 2020-01-01'
 }
 
 @test "a notifier that cannot deliver leaves the lock to another, also if the class has slots" {
@@ -155,6 +194,7 @@ set_class() { declared "$2" >"classes/$1.yaml" && lockctl policy apply; }
     notifier_start
     within 60 is_elected
     arbiter_stop
+    told "^$HOSTNAME can start no job\. "
     told '^PROBLEM arbiter on '
     arbiter_start --config="$D/arbiter.yaml"
     told '^OVER arbiter on '
@@ -207,6 +247,7 @@ set_class() { declared "$2" >"classes/$1.yaml" && lockctl policy apply; }
 
 @test "other users get neither the address nor the lock" {
     [ "$UID" = 0 ] || skip 'not root'
+    set_class default 'allow: [unix:*]'
     cp "$(type -P lockctl)" "$(type -P lockrun)" .
     exits 77 'only root' as nobody ./lockctl notify
     exits 77 'this key belongs' as nobody ./lockrun --key "$LOCK" -- true

@@ -60,7 +60,8 @@ END
 
 @test "a user who may not lock a key cannot see, forget or complete its expected job" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
-    declared 'allow: [unix:daemon]' 'reserves: ["pay/*"]' >"$D/classes/pay.yaml"
+    declared 'allow: [unix:daemon]' 'reserves: ["pay/*"]' 'operators: [unix:bin]' >"$D/classes/pay.yaml"
+    admit_all_users
     arbiter_start
     as daemon lockrun --class pay --key pay/run --expect-every 1s -- true
     as daemon lockrun --expect-every 1h -- true
@@ -79,29 +80,29 @@ END
     as games curl -s --unix-socket "$socket" http://arbiter/metrics >"$D/body"
     grep -x 'holdfast_hidden_problems 1' "$D/body"
     lacks "$D/body" pay/run
-    as daemon lockctl forget pay/run
+    as bin lockctl forget pay/run
     [[ $(as games curl -s --unix-socket "$socket" http://arbiter/v1/jobs?states=retired) != *pay/run* ]]
     lockctl forget "$own"
 }
 
-@test "only an operator or the user who ran a job can silence its alarm, and that is recorded" {
+@test "only an operator can forget a job that is not a host's own, and that is recorded" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     declared 'operators: [unix:bin]' >"$D/classes/ops.yaml"
+    admit_all_users
     arbiter_start
     for key in t/n/a t/n/b t/n/c; do run as daemon lockrun --key $key --expect-every 1s -- false; done
     run as daemon lockrun --key t/n/once -- false
-    for key in t/n/a t/n/once; do
-        run as games lockctl forget $key
-        [[ $status == 77 && $output == *'did not have the last run'* ]]
+    for user in daemon games; do
+        for key in t/n/a t/n/once; do exits 77 'is no operator of this job' as $user lockctl forget $key; done
     done
     within 30 reports 't/n/a: overdue'
-    as daemon lockctl forget t/n/once
+    as bin lockctl forget t/n/once
     as bin lockctl forget t/n/a
     for body in 'b {"every_ms":1000,"succeeded":true}' 'c {"every_ms":9000000}'; do
         as games curl -sf --unix-socket "$socket" -X PUT "http://arbiter/v1/expected/t/n/${body% *}" -d "${body#* }"
     done
     lockaudit export >"$D/rows"
-    grep '"forgotten","key":"t/n/once".*"identity":"unix:'"$(id -u daemon)\"" "$D/rows"
+    grep '"forgotten","key":"t/n/once".*"identity":"unix:'"$(id -u bin)\"" "$D/rows"
     grep '"forgotten","key":"t/n/a".*"identity":"unix:'"$(id -u bin)\"" "$D/rows"
     grep '"expected","key":"t/n/b".*"identity":"unix:'"$(id -u games)\".*does not confirm" "$D/rows"
     grep '"expected","key":"t/n/c".*"identity":"unix:'"$(id -u games)\".*every 9000 s instead of 1 s" "$D/rows"
@@ -109,6 +110,7 @@ END
 
 @test "one identity cannot use up the room for expected jobs, and its job still runs" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
+    admit_all_users
     arbiter_start --identity-records=5
     as daemon curl -sf --unix-socket "$socket" -X PUT -d '{"every_ms":9000000}' \
         'http://arbiter/v1/expected/t/k[1-5]' >/dev/null
@@ -116,7 +118,7 @@ END
     [[ $status == 0 && $output == *'--expect-every is not recorded: '*'limit of jobs'* ]]
     [ -z "$(as daemon lockrun --key t/k1 --expect-every 1h -- true 2>&1)" ]
     [ -z "$(as games lockrun --key t/other --expect-every 1h -- true 2>&1)" ]
-    as daemon lockctl forget t/k1
+    lockctl forget t/k1
     [ -z "$(as daemon lockrun --key t/more --expect-every 1h -- true 2>&1)" ]
 }
 

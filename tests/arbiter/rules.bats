@@ -38,7 +38,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "nobody releases the hold of somebody else, not even an operator" {
-    declared 'operators: [unix:daemon]' >"$D/classes/payments.yaml"
+    declared 'operators: [unix:daemon]' 'allow: [unix:*]' >"$D/classes/payments.yaml"
     arbiter_start
     token=$(as games curl -sS --unix-socket "$socket" http://a/v1/locks/jobs/pay \
         -d '{"class":"payments"}' | sed 's/.*"token":"\([0-9]*\)".*/\1/')
@@ -86,6 +86,7 @@ teardown() { arbiter_teardown; }
     local before
     declared 'allow: [unix:daemon]' 'operators: [unix:games]' 'reserves: [pay/*]' \
         >"$D/classes/payments.yaml"
+    admit_all_users
     arbiter_start
     by() { as "$1" curl -sS -m 60 --unix-socket "$socket" "http://a/v1/$2" "${@:3}"; }
     pry() {

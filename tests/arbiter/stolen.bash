@@ -113,6 +113,8 @@ $map_status GET map map
 403 PUT policy policy
 403 PUT copier copier
 403 PUT notifier notifier
+403 PUT notify-log/KEY notify-log/t/k
+403 GET notify-log/KEY notify-log/t/k
 403 POST revocations revocations {"identity":"cert:web1"}
 403 POST join-tokens join-tokens {"names":"*","uses":1,"ttl_ms":60000}
 403 DELETE join-tokens join-tokens?id=000000000000

@@ -17,6 +17,8 @@ setup() {
     first_epoch
     notifier_start
     told 'summary'
+    # N33: this arbiter has never had a snapshot.
+    told '^NOTE check snapshot'
     : >posted
 }
 teardown() {
@@ -26,12 +28,13 @@ teardown() {
 
 serve() { etcd_serve --config=arbiter.yaml --address=127.0.0.1:1; }
 
-# Prints what was posted as a problem. The test's arbiter has no snapshots, and may say so.
-subjects() { sed -nE '/check snapshot/d; s/^(WAS A )?PROBLEM ([^:]*):.*/\2/p' posted; }
+# Prints what was posted as a problem.
+subjects() { sed -nE 's/^(WAS A )?PROBLEM ([^:]*):.*/\2/p' posted; }
 
 @test "a lost member is one problem" {
     etcd_kill three 2
     told '^PROBLEM server 127.0.0.1: etcd does not answer .2 of 3 .*Replace a dead server'
+    told '^127.0.0.1 is down; jobs go on'
     etcd_member three 2
     told '^OVER server 127.0.0.1'
     [ "$(subjects)" = 'server 127.0.0.1' ]
@@ -40,22 +43,22 @@ subjects() { sed -nE '/check snapshot/d; s/^(WAS A )?PROBLEM ([^:]*):.*/\2/p' po
 @test "a lost majority is one problem" {
     etcd_kill three 1
     etcd_kill three 2
-    told '^PROBLEM check majority'
+    told '^PROBLEM arbiter on .*no majority'
     sleep 20 # for the problems that would be noticed later
     etcd_member three 1
     etcd_member three 2
-    told '^OVER check majority'
-    [ "$(subjects)" = 'check majority' ]
+    told '^OVER arbiter on '
+    [ "$(subjects)" = "arbiter on $HOSTNAME" ]
 }
 
 @test "an arbiter that starts without a majority ends no problem, and adds none" {
     etcd_kill three 2
     told '^PROBLEM server'
     etcd_kill three 1
-    told '^PROBLEM check majority'
+    told '^PROBLEM arbiter on .*no majority'
     arbiter_stop KILL || :
     serve
     sleep 30
     [ "$(grep -c ^OVER posted)" = 0 ]
-    [ "$(subjects | paste -sd,)" = 'server 127.0.0.1,check majority' ]
+    [ "$(subjects | paste -sd,)" = "server 127.0.0.1,arbiter on $HOSTNAME" ]
 }

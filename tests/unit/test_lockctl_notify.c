@@ -14,7 +14,7 @@ enum { ROUND = 2, MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR };
 struct world {
     struct tracker tracker;
     int now; /* seconds */
-    enum notify_holder holder;
+    bool is_posting;
     int findings[SOURCES]; /* how many each source has */
     const char *state;
     int64_t recovery_id;
@@ -31,8 +31,13 @@ static void poller(struct world *world, enum notify_source source)
         struct phrase subject = phrase_of("n%d", i);
         struct phrase text = phrase_of("%s at %d", world->state, world->now);
         const struct finding finding = {
-            source, subject.text,       world->state, text.text,
-            "look", world->recovery_id, false};
+            .source = source,
+            .subject = subject.text,
+            .state = world->state,
+            .text = text.text,
+            .command = "look",
+            .recovery_id = world->recovery_id,
+            .meaning = source == SOURCE_CLUSTER ? "Jobs go on" : NULL};
 
         (void)tracker_observe(&world->tracker, &finding);
     }
@@ -49,7 +54,8 @@ static int pass(struct world *world, int seconds)
 
         world->now += ROUND;
         tracker_begin(&world->tracker, world->now * INT64_C(1000),
-                      world->now / DAY, world->holder);
+                      world->now / DAY);
+        world->tracker.is_posting = world->is_posting;
         for (enum notify_source source = 0; source < SOURCES; source++)
             poller(world, source);
         if (!tracker_compose(&world->tracker, "s1", &message))
@@ -79,8 +85,10 @@ static int set_up(void **state)
     struct world *world = *state = calloc(1, sizeof(*world));
 
     assert_non_null(world);
-    world->holder = HOLDER_SELF;
+    world->is_posting = true;
     world->state = "failed";
+    assert_quiet(world, ROUND);
+    world->tracker.summary_day = -1;
     assert_told(world, 12, "Holdfast on s1: summary: all is well\n");
     return 0;
 }
@@ -115,9 +123,11 @@ static void a_summary_comes_once_a_day(void **state)
 
     world->findings[SOURCE_JOBS] = 1;
     world->findings[SOURCE_PAUSES] = 2;
+    world->findings[SOURCE_NOTES] = 1;
     assert_told(world, HOUR, "s1: 1 new\n");
     for (int day = 0; day < 7; day++)
-        assert_told(world, DAY, "summary: 1 still open, 2 paused\n");
+        assert_told(world, DAY, "summary: 1 still open, 2 paused, 1 to note\n");
+    world->findings[SOURCE_NOTES] = 0;
     world->findings[SOURCE_JOBS] = world->findings[SOURCE_PAUSES] = 0;
     assert_told(world, HOUR, "s1: 1 over\n");
     assert_told(world, DAY, "all is well");
@@ -196,14 +206,12 @@ static void restarts_and_pauses_are_no_news(void **state)
     world->findings[SOURCE_PAUSES] = 1;
     for (int restart = 0; restart < 6; restart++) {
         world->findings[SOURCE_CLUSTER] = 1;
-        world->holder = HOLDER_UNKNOWN;
         assert_quiet(world, 50);
         world->findings[SOURCE_CLUSTER] = 0;
-        world->holder = HOLDER_SELF;
         assert_quiet(world, 10 * MINUTE);
     }
     world->findings[SOURCE_CLUSTER] = 1;
-    assert_told(world, 80, "PROBLEM n0");
+    assert_told(world, 80, "Jobs go on. Holdfast on s1: 1 new\n");
 }
 
 static void a_check_does_not_fail_while_it_has_no_result(void **state)
@@ -247,38 +255,97 @@ static void a_standby_tells_only_of_its_own_server(void **state)
 {
     struct world *world = *state;
 
-    world->holder = HOLDER_OTHER;
+    world->is_posting = false;
     world->findings[SOURCE_JOBS] = world->findings[SOURCE_CLUSTER] = 2;
+    world->findings[SOURCE_NOTES] = 1;
     assert_quiet(world, DAY);
     world->findings[SOURCE_SERVER] = 1;
     assert_told(world, HOUR, "s1: 1 new\n");
     assert_told(world, DAY, "summary: 1 still open\n");
 }
 
-static void without_a_holder_a_standby_posts_and_tells_the_end(void **state)
+static void a_server_does_not_tell_of_an_outage_that_is_over(void **state)
 {
     struct world *world = *state;
 
-    world->holder = HOLDER_OTHER;
-    world->findings[SOURCE_JOBS] = 1;
-    assert_quiet(world, MINUTE);
-    world->holder = HOLDER_UNKNOWN;
-    assert_quiet(world, MINUTE);
-    assert_told(world, 12, "summary: 1 new");
-    world->holder = HOLDER_OTHER;
-    world->findings[SOURCE_JOBS] = 2;
-    assert_quiet(world, MINUTE);
-    world->findings[SOURCE_JOBS] = 0;
-    assert_told(world, MINUTE, "1 over");
+    world->is_chat_down = true;
+    world->findings[SOURCE_SERVICE] = 1;
+    assert_quiet(world, 4 * MINUTE);
+    world->is_chat_down = false;
+    world->findings[SOURCE_SERVICE] = 0;
+    assert_quiet(world, HOUR);
 }
 
-static void a_successor_does_not_call_a_failing_cluster_well(void **state)
+/* A new tracker gets what the old one can save in `room` bytes. */
+static void take_over(struct world *world, size_t room)
+{
+    struct hf_buf log = HF_BUF_INIT(room);
+
+    tracker_save(&world->tracker, room, &log);
+    assert_false(log.failed);
+    tracker_clear(&world->tracker);
+    tracker_begin(&world->tracker, world->now * INT64_C(1000),
+                  world->now / DAY);
+    tracker_load(&world->tracker, log.size ? log.data : "");
+    hf_buf_clear(&log);
+}
+
+static void a_successor_repeats_nothing_and_tells_the_ends(void **state)
 {
     struct world *world = *state;
 
-    tracker_clear(&world->tracker);
-    world->findings[SOURCE_CLUSTER] = 1;
-    assert_told(world, HOUR, "summary: 1 new");
+    world->findings[SOURCE_JOBS] = world->findings[SOURCE_CLUSTER] = 2;
+    assert_int_equal(pass(world, HOUR), 2);
+    take_over(world, 16384);
+    assert_quiet(world, HOUR);
+    take_over(world, 16384);
+    world->findings[SOURCE_JOBS] = 1;
+    world->findings[SOURCE_CLUSTER] = 0;
+    assert_told(world, HOUR, "3 over");
+    take_over(world, 16384);
+    world->recovery_id = 7;
+    assert_told(world, MINUTE, "OVER n0: no longer failed");
+    take_over(world, 16384);
+    assert_quiet(world, HOUR);
+}
+
+/* The poster dies after each number of rounds, while the chat works or not. */
+static void no_death_of_the_poster_leaves_a_problem_untold(void **state)
+{
+    struct world *world = *state;
+
+    for (int step = 0; step < 40; step++) {
+        int messages;
+
+        world->findings[SOURCE_JOBS]++;
+        world->is_chat_down = step % 2;
+        messages = pass(world, step / 2 * ROUND);
+        take_over(world, 16384);
+        world->is_chat_down = false;
+        assert_int_equal(messages + pass(world, MINUTE), 1);
+        assert_non_null(strstr(world->last, "s1: 1 new\n"));
+    }
+    world->state = "lost";
+    world->is_chat_down = true;
+    assert_quiet(world, 2 * HOUR);
+    take_over(world, 16384);
+    world->is_chat_down = false;
+    assert_told(world, MINUTE, "40 new");
+}
+
+static void
+a_successor_knows_what_flaps_and_repeats_what_had_no_room(void **state)
+{
+    struct world *world = *state;
+
+    assert_int_equal(flap_for_an_hour(world), 3);
+    take_over(world, 16384);
+    assert_int_equal(flap_for_an_hour(world), 1);
+    world->findings[SOURCE_JOBS] = 300;
+    assert_int_not_equal(pass(world, 3 * HOUR), 0);
+    take_over(world, 1000);
+    assert_told(world, MINUTE, " new\n");
+    assert_null(strstr(world->last, "PROBLEM n0:"));
 }
 
 static void quoted_text_has_no_markup(void **state)
@@ -288,7 +355,7 @@ static void quoted_text_has_no_markup(void **state)
     struct message message;
 
     (void)state;
-    message_begin(&message, "s1", "1 new");
+    message_begin(&message, "", "s1", "1 new");
     message_add(&message, &item);
     assert_string_equal(
         message.text.data,
@@ -306,9 +373,9 @@ static void the_longest_item_fits(void **state)
 
     (void)state;
     memset(text, '@', sizeof(text) - 1);
-    message_begin(&message, "s1", "2 new");
-    message_add(&message, &item);
-    message_add(&message, &item);
+    message_begin(&message, "", "s1", "3 new");
+    for (int i = 0; i < 3; i++)
+        message_add(&message, &item);
     message_end(&message);
     assert_int_equal(message.left_out, 1);
     assert_false(message.text.failed);
@@ -331,8 +398,10 @@ int main(void)
         IN_WORLD(nothing_is_lost_while_the_chat_is_down),
         IN_WORLD(what_cannot_be_read_is_not_over),
         IN_WORLD(a_standby_tells_only_of_its_own_server),
-        IN_WORLD(without_a_holder_a_standby_posts_and_tells_the_end),
-        IN_WORLD(a_successor_does_not_call_a_failing_cluster_well),
+        IN_WORLD(a_server_does_not_tell_of_an_outage_that_is_over),
+        IN_WORLD(a_successor_repeats_nothing_and_tells_the_ends),
+        IN_WORLD(no_death_of_the_poster_leaves_a_problem_untold),
+        IN_WORLD(a_successor_knows_what_flaps_and_repeats_what_had_no_room),
         cmocka_unit_test(quoted_text_has_no_markup),
         cmocka_unit_test(the_longest_item_fits),
     };

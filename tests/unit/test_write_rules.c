@@ -132,13 +132,11 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
             break;
         case HF_RULES_OWN:
             if (kind == HF_REQUEST_FORGET) {
-                /*
-                 * FORGET, which retires a job, names no class. So the first
-                 * four entries of `attempts` pass, and the next three are
-                 * refused because of their keys.
-                 */
+                /* FORGET, which retires a job, names no class. Only the second
+                 * entry of `attempts` has a key that is the sender's own. */
                 for (size_t j = 0; j < 7; j++)
-                    assert_int_equal(submit(kind, &attempts[j], &error), j < 4);
+                    assert_int_equal(submit(kind, &attempts[j], &error),
+                                     j == 1);
                 break;
             }
             /* CRON_SYNC stores the sender's own list, whose keys it checks one

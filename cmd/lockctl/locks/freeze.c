@@ -19,6 +19,7 @@
 #include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/read/job_name.h"
+#include "cmd/lockctl/read/jobs.h"
 
 /* ---- input --------------------------------------------------------------- */
 
@@ -165,7 +166,30 @@ int freeze_list(struct lockctl *ctl)
     return 0;
 }
 
-static int freeze_or_thaw(struct lockctl *ctl, struct hf_request *request)
+/* An error leaves the list empty, because it must not keep a freeze in force.
+ */
+static void list_skipped(struct lockctl *ctl, const char *prefix,
+                         struct hf_buf *to)
+{
+    const struct job_query query = {.skips_other_users = true};
+    struct history history = {.key = prefix};
+    struct hf_jobs_out summary;
+    struct hf_error ignored;
+
+    (void)jobs_read(ctl, &query, &history, &summary, &ignored);
+    for (size_t i = 0; i < history.jobs.count; i++) {
+        const struct hf_job_info *job = &history.jobs.list[i].info;
+
+        if (job->skipped_ms)
+            (void)hf_buf_printf(to, "it has skipped %s, which was due at %s\n",
+                                hf_job_name(job),
+                                time_print(job->skipped_ms).text);
+    }
+    history_clear(&history);
+}
+
+static int freeze_or_thaw(struct lockctl *ctl, struct hf_request *request,
+                          struct hf_buf *skipped)
 {
     bool is_dry = ctl->options.is_dry_run;
     struct hf_error error;
@@ -173,8 +197,11 @@ static int freeze_or_thaw(struct lockctl *ctl, struct hf_request *request)
     request->in.freeze.dry_run = is_dry;
     if (read_prefix(ctl, request->key, &error) ||
         lockctl_open(ctl, is_dry, &error) ||
-        check_for_jobs(ctl, request, &error) ||
-        lockctl_call(ctl, request, &error))
+        check_for_jobs(ctl, request, &error))
+        return lockctl_fail(&error);
+    if (skipped)
+        list_skipped(ctl, request->key, skipped);
+    if (lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);
     if (!request->out.freezes.count) {
         lockctl_note("there is no freeze of %s; see lockctl ls --frozen",
@@ -183,10 +210,11 @@ static int freeze_or_thaw(struct lockctl *ctl, struct hf_request *request)
     }
     if (ctl->options.is_json) {
         print_json(ctl, request);
-    } else if (request->kind == HF_REQUEST_THAW) {
-        (void)hf_buf_printf(&ctl->out, "%s the freeze of %s\n",
+    } else if (skipped) {
+        (void)hf_buf_printf(&ctl->out, "%s the freeze of %s\n%s",
                             is_dry ? "would lift" : "lifted",
-                            name_of(request->key));
+                            name_of(request->key),
+                            skipped->size ? skipped->data : "");
     } else {
         (void)hf_buf_printf(
             &ctl->out, "%s %s in %s until %s; running jobs go on\n",
@@ -213,10 +241,15 @@ int lockctl_freeze(struct lockctl *ctl)
         return lockctl_failf(error.code, "--until: %s", error.text);
     snprintf(input->why, sizeof(input->why), "%s", ctl->options.why);
     snprintf(input->by, sizeof(input->by), "%s", hf_user_name(geteuid()).text);
-    return freeze_or_thaw(ctl, request);
+    return freeze_or_thaw(ctl, request, NULL);
 }
 
 int lockctl_thaw(struct lockctl *ctl)
 {
-    return freeze_or_thaw(ctl, lockctl_request(ctl, HF_REQUEST_THAW));
+    struct hf_buf skipped = HF_BUF_INIT(SIZE_MAX);
+    int status =
+        freeze_or_thaw(ctl, lockctl_request(ctl, HF_REQUEST_THAW), &skipped);
+
+    hf_buf_clear(&skipped);
+    return status;
 }

@@ -75,6 +75,7 @@ enum notify_holder election_run(struct election *election)
 {
     struct hf_request renew = {.kind = HF_REQUEST_RENEW,
                                .session = election->session};
+    struct hf_sys *sys = &election->ctl->sys;
     uint64_t token;
 
     if (!read_holder(election, &token))
@@ -86,7 +87,11 @@ enum notify_holder election_run(struct election *election)
         return HOLDER_SELF;
     }
     election->token = 0;
-    return token ? HOLDER_OTHER : acquire(election);
+    if (token)
+        return HOLDER_OTHER;
+    return hf_time_reached(election->abstains_until, sys->steady(sys))
+               ? acquire(election)
+               : HOLDER_UNKNOWN;
 }
 
 void election_resign(struct election *election)

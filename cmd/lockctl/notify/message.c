@@ -7,10 +7,10 @@
 
 #include "base/escape.h"
 
-/* Sizes in bytes. With these, any one item fits into a message. */
+/* Sizes in bytes. With these, any one item can at least be named. */
 enum { QUOTE_MAX = 600, OUTPUT_MAX = 300, LAST_LINE_MAX = 100 };
 /* After so many bytes items are only named, so that more of them fit. */
-enum { DETAILS_MAX = 1900 };
+enum { DETAILS_MAX = 1300 };
 
 /*
  * Returns a harmless look-alike if the character at `at` is markup, or else
@@ -85,10 +85,11 @@ static void quote_output(struct hf_buf *to, const char *output)
     (void)hf_buf_add_str(to, "\n```\n");
 }
 
-void message_begin(struct message *message, const char *server,
-                   const char *headline)
+void message_begin(struct message *message, const char *meaning,
+                   const char *server, const char *headline)
 {
     *message = (struct message){.text = HF_BUF_INIT(MESSAGE_BYTES_MAX)};
+    quote(&message->text, "", meaning, ". ");
     quote(&message->text, "Holdfast on ", server, ": ");
     quote(&message->text, "", headline, "\n");
 }

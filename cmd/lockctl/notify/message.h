@@ -9,8 +9,8 @@
 
 #include "base/buf.h"
 
-/* Slack splits a text after 4,000 characters. */
-enum { MESSAGE_BYTES_MAX = 3800 };
+/* Discord refuses a text of more than 2,000 characters. */
+enum { MESSAGE_BYTES_MAX = 1900 };
 
 /* One paragraph of a message. No text is escaped yet, and none is NULL. */
 struct message_item {
@@ -27,9 +27,10 @@ struct message {
     size_t left_out;    /* how many items did not fit */
 };
 
-/* Initializes the message with its first line, which names the sender. */
-void message_begin(struct message *message, const char *server,
-                   const char *headline);
+/* Initializes the message with its first line, which names the sender.
+ * `meaning` comes first, and says what happens to jobs; it may be "". */
+void message_begin(struct message *message, const char *meaning,
+                   const char *server, const char *headline);
 /* Adds the item. As the room runs out, it is only named, and then only counted.
  * Long texts are cut. */
 void message_add(struct message *message, const struct message_item *item);

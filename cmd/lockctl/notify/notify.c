@@ -24,6 +24,9 @@
 #include "cmd/lockctl/notify/poller.h"
 
 enum { ROUND_PAUSE_MS = 2000, SUMMARY_HOUR = 9, FAILURES_TO_RESIGN = 3 };
+/* The poster writes its log at least this often, which dates an outage. */
+enum { SAVE_EVERY_MS = 30 * 1000 };
+#define ABSTAIN hf_duration_ms(10000)
 
 struct notifier {
     struct lockctl *ctl;
@@ -33,6 +36,7 @@ struct notifier {
     char webhook_file[PATH_MAX];   /* keeps it across our restarts; or "" */
     struct hf_notifier_in report;
     unsigned failures; /* deliveries in a row that have failed */
+    bool is_log_outdated;
     struct election election;
     struct tracker tracker;
     struct poller poller;
@@ -127,7 +131,7 @@ static enum hf_err send_test(struct notifier *notifier, struct hf_error *error)
             error, HF_ERR_CONFIG,
             "the policy names no webhook; add \"notify: URL\" to "
             "arbiter.yaml, and run lockctl policy apply");
-    message_begin(&message, notifier->server,
+    message_begin(&message, "", notifier->server,
                   "this is a test; problems will be posted here");
     if (deliver(notifier, &message, error))
         return error->code;
@@ -171,23 +175,49 @@ static void post_news(struct notifier *notifier)
         lockctl_note("a message was delivered");
         undelivered[0] = '\0';
         tracker_delivered(&notifier->tracker);
+        notifier->is_log_outdated = true;
     }
 }
 
-/*
- * A server that cannot deliver leaves the lock to another, which may reach the
- * chat. It still acts as the holder until its message is delivered, because
- * only it knows what has begun and ended meanwhile.
- */
+/* A server that cannot deliver leaves the lock to another, which may reach the
+ * chat. */
 static enum notify_holder elect(struct notifier *notifier)
 {
+    struct hf_sys *sys = &notifier->ctl->sys;
+
     if (!notifier->report.undelivered[0])
         notifier->failures = 0;
-    if (notifier->failures < FAILURES_TO_RESIGN ||
-        !notifier->tracker.is_posting)
-        return election_run(&notifier->election);
+    if (notifier->failures >= FAILURES_TO_RESIGN) {
+        notifier->failures = 0;
+        election_resign(&notifier->election);
+        notifier->election.abstains_until =
+            hf_time_add(sys->steady(sys), ABSTAIN);
+    }
+    return election_run(&notifier->election);
+}
+
+static void save_log(struct notifier *notifier)
+{
+    struct poller *poller = &notifier->poller;
+
+    if (!poller->log.told_ms || !tracker_has_news(&notifier->tracker))
+        poller->log.told_ms = poller->jobs_read_ms;
+    if (notifier->is_log_outdated ||
+        llabs(poller->now_ms - poller->log.saved_ms) >= SAVE_EVERY_MS)
+        notifier->is_log_outdated = !notify_log_save(
+            notifier->ctl, &poller->log, &notifier->tracker, poller->now_ms);
+}
+
+/* If notifications are switched on again, they begin anew. */
+static void switch_off(struct notifier *notifier)
+{
+    if (notifier->election.token)
+        notify_log_delete(notifier->ctl);
     election_resign(&notifier->election);
-    return HOLDER_SELF;
+    tracker_clear(&notifier->tracker);
+    notifier->report.undelivered[0] = '\0';
+    notifier->poller.log = (struct notify_log){.saved_ms = 0};
+    notifier->poller.log_token = 0;
 }
 
 /* Returns an error only if another round would not help. */
@@ -200,10 +230,7 @@ static enum hf_err run_round(struct notifier *notifier, struct hf_error *error)
     if (err == HF_ERR_DENIED)
         return err;
     if (!has_destination(notifier)) {
-        election_resign(&notifier->election);
-        tracker_clear(&notifier->tracker);
-        notifier->report.undelivered[0] = '\0';
-        notifier->poller.jobs_read_ms = 0;
+        switch_off(notifier);
         return HF_ERR_OK;
     }
     /* A move between clusters waits for the locks of the moving keys. */
@@ -212,12 +239,15 @@ static enum hf_err run_round(struct notifier *notifier, struct hf_error *error)
     if (!err)
         holder = elect(notifier);
     tracker_begin(&notifier->tracker, sys->steady(sys).ns / 1000000,
-                  summary_day(sys), holder);
-    poller_run(&notifier->poller);
+                  summary_day(sys));
+    poller_run(&notifier->poller, holder, notifier->election.token);
     if (notifier->tracker.has_failed)
         return hf_error_set(error, HF_ERR_NOMEM,
                             "out of memory for the problems");
     post_news(notifier);
+    if (holder == HOLDER_SELF && notifier->tracker.is_posting &&
+        notifier->poller.log_token == notifier->election.token)
+        save_log(notifier);
     return HF_ERR_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "api/health.h"
 #include "api/wire.h"
 #include "base/duration.h"
+#include "base/utc.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/read/jobs.h"
 
@@ -15,16 +16,13 @@
 
 enum {
     /* More outputs would not fit into a message. */
-    OUTPUTS_MAX = 8,
+    OUTPUTS_MAX = 4,
     /* Recoveries are read from this long before the last reading. That covers
-     * a change of the posting server, and the differences between clocks. */
-    OVERLAP_MS = 2 * 60 * 1000
+     * the differences between clocks. */
+    OVERLAP_MS = 2 * 60 * 1000,
+    /* A shorter outage is not told afterwards. */
+    OUTAGE_MS = 2 * 60 * 1000
 };
-
-static int64_t wall_ms(const struct poller *poller)
-{
-    return poller->ctl->sys.wall(&poller->ctl->sys).ns / 1000000;
-}
 
 static void see(struct poller *poller, const struct finding *finding,
                 bool is_problem)
@@ -32,8 +30,7 @@ static void see(struct poller *poller, const struct finding *finding,
     if (is_problem)
         (void)tracker_observe(poller->tracker, finding);
     else
-        tracker_observe_healthy(poller->tracker, finding->source,
-                                finding->subject);
+        tracker_observe_healthy(poller->tracker, finding);
 }
 
 /* ---- jobs ---------------------------------------------------------------- */
@@ -113,13 +110,11 @@ static struct phrase describe_job(const struct hf_job_info *job,
 }
 
 /* Counts down *outputs_left if it reads the job's output. */
-static void see_job(struct poller *poller, enum notify_source source,
-                    const struct hf_job_info *job,
+static void see_job(struct poller *poller, const struct hf_job_info *job,
                     const struct hf_request *forces, size_t *outputs_left)
 {
-    bool has_recovered =
-        source == SOURCE_JOBS && !hf_job_is_problem(job->state);
-    struct phrase subject = phrase_of("job %s", job->last.key);
+    bool has_recovered = !hf_job_is_problem(job->state);
+    struct phrase subject = phrase_of("job %s", hf_job_name(job));
     struct phrase text = describe_job(job, has_recovered, forces);
     struct phrase command = phrase_of(
         "lockctl %s %s", job->failures || has_recovered ? "history" : "jobs",
@@ -129,12 +124,13 @@ static void see_job(struct poller *poller, enum notify_source source,
                             ? "listed as removed"
                             : hf_job_state_names[job->state];
     const struct finding finding = {
-        .source = source,
+        .source = SOURCE_JOBS,
         .subject = subject.text,
         .state = has_recovered ? hf_job_state_names[HF_JOB_FAILED] : state,
         .text = text.text,
-        .command = source == SOURCE_JOBS ? command.text : "",
+        .command = command.text,
         .recovery_id = has_recovered ? job->recovery.at_ms : 0,
+        .key = job->last.key,
     };
 
     /* The message would change such a key, or lockctl take it for an option. */
@@ -144,40 +140,81 @@ static void see_job(struct poller *poller, enum notify_source source,
         *outputs_left -= add_output(poller, job, &finding);
 }
 
-/* Reads SOURCE_JOBS or SOURCE_PAUSES. */
-static enum hf_err read_jobs(struct poller *poller, enum notify_source source,
-                             struct hf_error *error)
+static enum hf_err read_jobs(struct poller *poller, struct hf_error *error)
 {
-    struct job_query query = {
-        .states = "paused", .skips_other_users = true, .is_partial = true};
+    const struct job_query query = {.states = hf_job_problems,
+                                    .recovered_since_ms =
+                                        poller->jobs_read_ms - OVERLAP_MS,
+                                    .skips_other_users = true,
+                                    .is_partial = true};
     struct hf_jobs_out summary = {.items = NULL};
     struct history history = {.key = ""};
     struct hf_request forces;
     size_t outputs_left = OUTPUTS_MAX;
-    bool has_all_clusters;
-    enum hf_err err;
+    enum hf_err err = jobs_read(poller->ctl, &query, &history, &summary, error);
+    bool has_all_clusters = !err && !poller->ctl->missing[0];
 
-    if (!tracker_needs(poller->tracker, source))
-        return HF_ERR_OK;
-    if (source == SOURCE_JOBS) {
-        query.states = hf_job_problems;
-        query.recovered_since_ms = poller->jobs_read_ms - OVERLAP_MS;
-    }
-    err = jobs_read(poller->ctl, &query, &history, &summary, error);
-    has_all_clusters = !err && !poller->ctl->missing[0];
     read_forces(poller, &history.jobs, &forces);
     poller->ctl->missing[0] = '\0';
-    poller->is_moving = summary.is_moving;
     for (size_t i = 0; i < history.jobs.count; i++)
-        see_job(poller, source, &history.jobs.list[i].info, &forces,
-                &outputs_left);
-    if (has_all_clusters && source == SOURCE_JOBS)
-        poller->jobs_read_ms = wall_ms(poller);
+        see_job(poller, &history.jobs.list[i].info, &forces, &outputs_left);
+    if (has_all_clusters)
+        poller->jobs_read_ms = poller->now_ms;
     if (has_all_clusters && !summary.is_sealed && !summary.is_moving)
-        tracker_complete(poller->tracker, source);
+        tracker_complete(poller->tracker, SOURCE_JOBS);
     hf_request_clear(&forces);
     history_clear(&history);
     return err;
+}
+
+/* ---- what only a summary lists ------------------------------------------- */
+
+static void see_pause(struct poller *poller, const struct hf_freeze *freeze)
+{
+    struct phrase text =
+        phrase_of("for another %s, by %s (%s)",
+                  hf_age_print(freeze->until_wall_ms - poller->now_ms).text,
+                  hf_freeze_author(freeze), freeze->why);
+    const struct finding finding = {
+        .source = SOURCE_PAUSES,
+        .subject = freeze->prefix[0] ? freeze->prefix : "all jobs",
+        .state = "paused",
+        .text = text.text,
+        .command = ""};
+
+    (void)tracker_observe(poller->tracker, &finding);
+}
+
+static void see_waiver(struct poller *poller, const struct hf_class *class)
+{
+    struct phrase subject = phrase_of("class %s", class->name);
+    struct phrase text = phrase_of("the waiver of %s has expired on %s",
+                                   class->waiver.owner, class->waiver.expires);
+    const struct finding finding = {.source = SOURCE_NOTES,
+                                    .subject = subject.text,
+                                    .state = "expired",
+                                    .text = text.text,
+                                    .command = "lockctl report risk"};
+
+    if (hf_waiver_end(&class->waiver) * 1000 <= poller->now_ms)
+        (void)tracker_observe(poller->tracker, &finding);
+}
+
+/* A list that cannot be read is left out of the summary. */
+static void read_pauses_and_waivers(struct poller *poller)
+{
+    struct hf_request freezes = {.kind = HF_REQUEST_FREEZE_LIST};
+    struct hf_request risks = {.kind = HF_REQUEST_RISK};
+    struct hf_error ignored;
+
+    (void)lockctl_call(poller->ctl, &freezes, &ignored);
+    for (size_t i = 0; i < freezes.out.freezes.count; i++)
+        see_pause(poller, &freezes.out.freezes.items[i]);
+    (void)lockctl_call(poller->ctl, &risks, &ignored);
+    for (size_t i = 0; i < risks.out.risks.count; i++)
+        see_waiver(poller, &risks.out.risks.items[i]);
+    hf_request_clear(&freezes);
+    hf_request_clear(&risks);
 }
 
 /* ---- hosts --------------------------------------------------------------- */
@@ -188,12 +225,15 @@ static void see_host(struct poller *poller, const struct hf_cron_host *host)
         phrase_of("%s %s", host->is_silent ? "host" : "crontab of",
                   hf_host_name(host->identity, host->host));
     struct phrase silence =
-        phrase_of("silent for %s; check that it is up, and that cron runs",
-                  hf_age_print(wall_ms(poller) - host->seen_ms).text);
+        phrase_of("silent for %s%s; check that it is up and that cron runs, or "
+                  "use lockctl host revoke if it has left",
+                  hf_age_print(poller->now_ms - host->seen_ms).text,
+                  host->has_own_jobs ? ", so its own jobs may not run" : "");
     const struct finding finding = {
-        .source = SOURCE_HOSTS,
+        .source = host->is_silent && !host->has_own_jobs ? SOURCE_NOTES
+                                                         : SOURCE_HOSTS,
         .subject = subject.text,
-        /* A host that stays silent is dropped from the list after a day. */
+        /* A host that is revoked leaves the list too. */
         .state = host->is_silent ? "listed as silent" : "listed as refused",
         .text = host->is_silent ? silence.text : host->problem,
         .is_new_if_text_changes = !host->is_silent,
@@ -206,11 +246,8 @@ static void see_host(struct poller *poller, const struct hf_cron_host *host)
 static enum hf_err read_hosts(struct poller *poller, struct hf_error *error)
 {
     struct hf_cron_hosts_out hosts;
-    enum hf_err err;
+    enum hf_err err = jobs_read_hosts(poller->ctl, true, &hosts, error);
 
-    if (!tracker_needs(poller->tracker, SOURCE_HOSTS))
-        return HF_ERR_OK;
-    err = jobs_read_hosts(poller->ctl, true, &hosts, error);
     for (size_t i = 0; i < hosts.count; i++)
         see_host(poller, &hosts.items[i]);
     if (!err)
@@ -248,120 +285,243 @@ static enum hf_err read_health(struct poller *poller, struct hf_health *health,
     return err;
 }
 
-static void see_check(struct poller *poller, const struct hf_check *check)
+/* Records that this server cannot do its work. */
+static void see_service(struct poller *poller, const char *what,
+                        const char *meaning, const char *text,
+                        const char *command)
+{
+    struct phrase subject = phrase_of("%s on %s", what, poller->server);
+    struct phrase sentence = phrase_of("%s %s", poller->server, meaning);
+    const struct finding finding = {.source = SOURCE_SERVICE,
+                                    .subject = subject.text,
+                                    .state = "out of service",
+                                    .text = text,
+                                    .command = command,
+                                    .meaning = sentence.text};
+
+    (void)tracker_observe(poller->tracker, &finding);
+}
+
+static bool is_about_grants(const struct hf_check *check)
+{
+    return hf_check_is(check, HF_CHECK_MAJORITY) ||
+           hf_check_is(check, HF_CHECK_SEAL) ||
+           hf_check_is(check, HF_CHECK_GRANTS);
+}
+
+/* Returns whether this server can grant locks in all clusters. The others may
+ * be serving, so it speaks only for itself. */
+static bool see_grants(struct poller *poller, const struct hf_health *health)
+{
+    bool can_grant = true;
+
+    for (size_t i = 0; i < health->check_count; i++) {
+        const struct hf_check *check = &health->checks[i];
+
+        if (!is_about_grants(check) || check->level == HF_CHECK_OK)
+            continue;
+        can_grant = false;
+        if (check->cluster[0])
+            see_service(
+                poller, phrase_of("cluster %s", check->cluster).text,
+                phrase_of("can start no job of %s", check->cluster).text,
+                check->text, "lockctl doctor");
+        else
+            see_service(poller, "arbiter", "can start no job", check->text,
+                        "lockctl doctor");
+    }
+    return can_grant;
+}
+
+static void see_check(struct poller *poller, const struct hf_check *check,
+                      bool can_grant)
 {
     bool is_shared = check->scope == HF_SCOPE_CLUSTER;
     const char *server = check->server[0] ? check->server : poller->server;
     struct phrase subject = phrase_of(
         "check %s%s%s%s%s", check->name, check->cluster[0] ? " of " : "",
         check->cluster, is_shared ? "" : " on ", is_shared ? "" : server);
-    const struct finding finding = {
+    struct finding finding = {
         .source = is_shared ? SOURCE_CLUSTER : SOURCE_SERVER,
         .subject = subject.text,
         .state = check->level == HF_CHECK_CRITICAL ? "failing" : "warning",
         .text = check->text,
         .command = "lockctl doctor",
+        .meaning = can_grant ? "Jobs go on" : NULL,
     };
 
-    /* see_server says the same. */
-    if (is_shared && check->server[0])
+    /* see_grants or see_server says the same. A message that arrives would
+     * contradict the check of the delivery. */
+    if (is_about_grants(check) || (is_shared && check->server[0]) ||
+        hf_check_is(check, HF_CHECK_NOTIFY))
         return;
-    /* A message that arrives would contradict the check of the delivery. */
-    if (!hf_check_is(check, HF_CHECK_NOTIFY))
-        see(poller, &finding, check->level != HF_CHECK_OK);
+    if (hf_check_is(check, HF_CHECK_MOVE) || hf_check_is(check, HF_CHECK_LOAD))
+        finding.meaning = "Some jobs cannot start";
+    see(poller, &finding, check->level != HF_CHECK_OK && !check->can_wait);
+    finding.source = SOURCE_NOTES;
+    see(poller, &finding, check->can_wait);
 }
 
 /* The checks alone would not change when a second server fails. */
-static void see_server(struct poller *poller, const struct hf_health *health,
+static void see_server(struct poller *poller,
                        const struct hf_server_health *server)
 {
-    const struct hf_check *majority =
-        hf_health_find(health, HF_CHECK_MAJORITY, server->cluster);
-    struct phrase text = server->cause[0]
-                             ? phrase_of("%s (%s)", server->text, server->cause)
-                             : phrase_of("%s", server->text);
     struct phrase subject =
         phrase_of("server %s%s%s", server->name,
                   server->cluster[0] ? " of " : "", server->cluster);
+    struct phrase text = server->cause[0]
+                             ? phrase_of("%s (%s)", server->text, server->cause)
+                             : phrase_of("%s", server->text);
+    struct phrase meaning = phrase_of("%s is down; jobs go on", server->name);
     const struct finding finding = {.source = SOURCE_CLUSTER,
                                     .subject = subject.text,
                                     .state = "out of service",
                                     .text = text.text,
-                                    .command = "lockctl doctor"};
+                                    .command = "lockctl doctor",
+                                    .meaning = meaning.text};
 
-    /* Without a majority, nothing is known of the etcd of a single server. */
-    if (majority && majority->level != HF_CHECK_OK && !server->cause[0])
-        return;
     see(poller, &finding, !server->healthy);
 }
 
-/* Returns the worst level of the checks. */
-static enum hf_check_level see_health(struct poller *poller,
-                                      const struct hf_health *health)
+static void see_health(struct poller *poller, const struct hf_health *health,
+                       bool can_grant)
 {
     enum hf_check_level worst = HF_CHECK_OK;
 
     for (size_t i = 0; i < health->check_count; i++) {
-        see_check(poller, &health->checks[i]);
-        if (health->checks[i].level > worst)
-            worst = health->checks[i].level;
+        const struct hf_check *check = &health->checks[i];
+
+        see_check(poller, check, can_grant);
+        if (check->level > worst && !check->can_wait)
+            worst = check->level;
     }
-    for (size_t i = 0; i < health->server_count; i++)
-        see_server(poller, health, &health->servers[i]);
-    return worst;
-}
-
-static bool has_all_majorities(const struct hf_health *health)
-{
-    for (size_t i = 0; i < health->check_count; i++) {
-        if (hf_check_is(&health->checks[i], HF_CHECK_MAJORITY) &&
-            health->checks[i].level != HF_CHECK_OK)
-            return false;
-    }
-    return true;
-}
-
-/* Records whether `what` could be read. `error` is NULL if so. */
-static void see_reading(struct poller *poller, const char *what,
-                        const char *command, const struct hf_error *error)
-{
-    struct phrase subject = phrase_of("%s on %s", what, poller->server);
-    const struct finding finding = {.source = SOURCE_SERVER,
-                                    .subject = subject.text,
-                                    .state = "unavailable",
-                                    .text = error ? error->text : "",
-                                    .command = command};
-
-    see(poller, &finding, error != NULL);
-}
-
-void poller_run(struct poller *poller)
-{
-    struct hf_health health = {.now_ms = 0};
-    struct hf_error error;
-    bool has_failed = read_health(poller, &health, &error);
-    enum hf_check_level worst = see_health(poller, &health);
-    bool has_majority = has_all_majorities(&health);
-
-    hf_health_clear(&health);
-    if (!poller->jobs_read_ms || !tracker_needs(poller->tracker, SOURCE_JOBS))
-        poller->jobs_read_ms = wall_ms(poller);
-    see_reading(poller, "arbiter",
-                "systemctl status holdfast-arbiter # on that server",
-                has_failed ? &error : NULL);
-    if (has_failed)
-        return;
-    has_failed = read_hosts(poller, &error) ||
-                 read_jobs(poller, SOURCE_JOBS, &error) ||
-                 read_jobs(poller, SOURCE_PAUSES, &error);
-    /* Without a majority, the failure has been told with its cause. */
-    if (has_majority || !has_failed)
-        see_reading(poller, "list of jobs", "lockctl doctor",
-                    has_failed ? &error : NULL);
+    /* A server that is cut off would take all others for dead. */
+    for (size_t i = 0; can_grant && i < health->server_count; i++)
+        see_server(poller, &health->servers[i]);
     /* The arbiter leaves out the checks that depend on a failed one, so a
      * missing result does not always mean that its problem is over. */
     if (worst != HF_CHECK_CRITICAL)
         tracker_complete(poller->tracker, SOURCE_CLUSTER);
     if (worst == HF_CHECK_OK)
         tracker_complete(poller->tracker, SOURCE_SERVER);
+}
+
+/* ---- the poster ---------------------------------------------------------- */
+
+/*
+ * Reads the log if we have just got the lock, or have long seen no grants. That
+ * was an outage if nobody else has seen any either, and our arbiter has only
+ * just resumed. Returns false if the log cannot be read.
+ */
+static bool catch_up(struct poller *poller, uint64_t token, bool can_grant)
+{
+    struct notify_log *log = &poller->log;
+    int64_t resumed_ms = 0;
+
+    if (token != poller->log_token ||
+        (can_grant && poller->now_ms - log->served_ms > OUTAGE_MS)) {
+        if (!notify_log_load(poller->ctl, log, poller->tracker, &resumed_ms))
+            return false;
+        poller->log_token = token;
+        poller->jobs_read_ms = log->told_ms ? log->told_ms : poller->now_ms;
+    }
+    if (!can_grant)
+        return true;
+    if (log->served_ms && resumed_ms - log->served_ms > OUTAGE_MS) {
+        log->outage_from_ms = log->served_ms;
+        log->outage_until_ms = resumed_ms;
+    }
+    log->served_ms = poller->now_ms;
+    return true;
+}
+
+static void see_outage(struct poller *poller)
+{
+    const struct notify_log *log = &poller->log;
+    struct phrase text = phrase_of(
+        "no job could start for about %s, from %s to %s; cron's lines that "
+        "still wait run now, and the others will be told as overdue",
+        hf_age_print(log->outage_until_ms - log->outage_from_ms).text,
+        hf_utc_print_ms(log->outage_from_ms, 0).text,
+        hf_utc_print_ms(log->outage_until_ms, 0).text);
+    const struct finding finding = {.source = SOURCE_OUTAGE,
+                                    .subject = "outage",
+                                    .state = "out of service",
+                                    .text = text.text,
+                                    .command = "lockctl jobs",
+                                    .recovery_id = log->outage_from_ms,
+                                    .meaning = "Jobs start again"};
+
+    if (poller->now_ms - log->outage_until_ms < HF_PERIOD_HOUR ||
+        log->told_ms < log->outage_until_ms)
+        (void)tracker_observe(poller->tracker, &finding);
+}
+
+/*
+ * While the lock cannot be read, its last holder goes on for as long as it can
+ * read jobs, because only one of several clusters may be down. A server that is
+ * cut off reads none.
+ */
+static void poll_for_all(struct poller *poller, enum notify_holder holder,
+                         bool can_grant)
+{
+    struct hf_error error;
+
+    if (poller->log.outage_from_ms)
+        see_outage(poller);
+    if (!read_hosts(poller, &error) && !read_jobs(poller, &error)) {
+        if (tracker_needs(poller->tracker, SOURCE_PAUSES))
+            read_pauses_and_waivers(poller);
+    } else if (holder != HOLDER_SELF) {
+        poller->tracker->is_posting = false;
+    } else if (can_grant) {
+        see_service(poller, "list of jobs", "cannot tell how jobs are doing",
+                    error.text, "lockctl doctor");
+    }
+}
+
+static bool is_moving(const struct hf_health *health)
+{
+    for (size_t i = 0; i < health->check_count; i++) {
+        if (hf_check_is(&health->checks[i], HF_CHECK_MOVE) &&
+            health->checks[i].level != HF_CHECK_OK)
+            return true;
+    }
+    return false;
+}
+
+void poller_run(struct poller *poller, enum notify_holder holder,
+                uint64_t token)
+{
+    struct hf_health health = {.now_ms = 0};
+    struct tracker *tracker = poller->tracker;
+    struct hf_error error;
+    bool can_grant;
+
+    tracker->is_posting = false;
+    if (holder == HOLDER_OTHER) {
+        poller->log = (struct notify_log){.saved_ms = 0};
+        poller->log_token = 0;
+        tracker_load(tracker, "");
+    }
+    if (read_health(poller, &health, &error)) {
+        see_service(poller, "arbiter", "can start no job", error.text,
+                    "systemctl status holdfast-arbiter # on that server");
+        hf_health_clear(&health);
+        return;
+    }
+    poller->now_ms = health.now_ms;
+    poller->is_moving = is_moving(&health);
+    can_grant = see_grants(poller, &health);
+    if (holder == HOLDER_SELF && !catch_up(poller, token, can_grant))
+        holder = HOLDER_UNKNOWN;
+    if (holder == HOLDER_UNKNOWN && can_grant && !poller->is_moving)
+        see_service(poller, "notifier", "sees no server that tells of jobs",
+                    "nobody gets the lock " HF_NOTIFY_KEY, "lockctl doctor");
+    tracker->is_posting = poller->log_token != 0;
+    if (tracker->is_posting)
+        poll_for_all(poller, holder, can_grant);
+    see_health(poller, &health, can_grant);
+    tracker_complete(tracker, SOURCE_SERVICE);
+    hf_health_clear(&health);
 }

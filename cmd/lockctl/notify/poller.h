@@ -8,7 +8,8 @@
 
 #include "client/remote/http.h"
 #include "cmd/lockctl/context/lockctl.h"
-#include "cmd/lockctl/notify/tracker.h"
+#include "cmd/lockctl/notify/election.h"
+#include "cmd/lockctl/notify/log.h"
 
 /* The caller sets and owns the pointers, and zeroes the rest. */
 struct poller {
@@ -16,13 +17,20 @@ struct poller {
     struct hf_http_client *http; /* leads to the same arbiter as `ctl` */
     struct tracker *tracker;
     const char *server;
-    /* When the jobs were last read or not needed, in ms since 1970. */
+    struct notify_log log;
+    /* The lock's token when the log was read; 0 once another server has it. */
+    uint64_t log_token;
+    /* By the arbiter's clock, in ms since 1970: the present round, and when the
+     * jobs were last read. */
+    int64_t now_ms;
     int64_t jobs_read_ms;
-    bool is_moving; /* Keys were then moving between clusters. */
+    bool is_moving; /* Keys are moving between clusters. */
 };
 
-/* Reads what the tracker needs in this round. A failure to read is itself
- * reported to the tracker as a problem. */
-void poller_run(struct poller *poller);
+/* Reads what the tracker needs in this round, and sets its `is_posting`. A
+ * failure to read is itself reported to the tracker as a problem. `token` is
+ * that of the lock if we hold it. */
+void poller_run(struct poller *poller, enum notify_holder holder,
+                uint64_t token);
 
 #endif

@@ -2,11 +2,13 @@
 /* Decides what is posted, and when; see tracker.h. */
 #include "cmd/lockctl/notify/tracker.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/array.h"
+#include "base/fnv.h"
 #include "cli/phrase.h"
 
 enum {
@@ -17,7 +19,6 @@ enum {
     MESSAGE_GAP_MS = 22 * 1000,
     /* A check must fail for this long, so that a restart is not told. */
     CHECK_WAIT_MS = 60 * 1000,
-    NO_HOLDER_MS = 60 * 1000,
     FLAP_MS = 3600 * 1000,
     /* A problem that has been open for this long no longer flaps. */
     LASTING_MS = 10 * 60 * 1000,
@@ -33,9 +34,11 @@ struct tracked {
     enum notify_source source;
     enum { CLOSED, PENDING, OPEN } phase; /* PENDING: see CHECK_WAIT_MS */
     char state[32];
+    uint64_t digest; /* Another digest is a new problem. */
+    char *meaning;   /* These four may be NULL. */
     char *text;
     char *command;
-    char *output; /* may be NULL */
+    char *output;
     int64_t recovery_id;
     uint64_t seen_round;
     int64_t seen_ms;
@@ -43,13 +46,15 @@ struct tracked {
 
     unsigned int unsent; /* problems that have begun since the last message */
     bool is_sent_open;
+    uint64_t sent_digest;
+    int64_t sent_recovery_id;
     int64_t sent_ms;         /* when a new problem was last told */
     unsigned int told_count; /* see JOB_FLAP_COUNT */
-    char id[];               /* a digit for the source, and then the subject */
+    char id[]; /* a digit for the source, the subject, a tab and the key */
 };
 
 /* What a message says about a subject, in the order of the message. */
-enum section { NEW, BRIEF, OVER, STILL_OPEN, PAUSED, UNMENTIONED };
+enum section { NEW, BRIEF, OVER, STILL_OPEN, PAUSED, NOTE, UNMENTIONED };
 
 static const struct {
     const char *label;
@@ -60,13 +65,18 @@ static const struct {
     [OVER] = {"OVER", "over"},
     [STILL_OPEN] = {"STILL OPEN", "still open"},
     [PAUSED] = {"PAUSED", "paused"},
+    [NOTE] = {"NOTE", "to note"},
 };
 
 /* ---- entries ------------------------------------------------------------- */
 
-static struct phrase id_of(enum notify_source source, const char *subject)
+static struct phrase id_of(const struct finding *finding)
 {
-    return phrase_of("%d%s", (int)source, subject);
+    struct phrase id =
+        phrase_of("%d%s", (int)finding->source, finding->subject);
+
+    id.text[strcspn(id.text, "\t\n")] = '\0';
+    return finding->key ? phrase_of("%s\t%s", id.text, finding->key) : id;
 }
 
 static size_t seek(const struct tracker *tracker, const char *id)
@@ -76,9 +86,9 @@ static size_t seek(const struct tracker *tracker, const char *id)
 }
 
 static struct tracked *find(const struct tracker *tracker,
-                            enum notify_source source, const char *subject)
+                            const struct finding *finding)
 {
-    struct phrase id = id_of(source, subject);
+    struct phrase id = id_of(finding);
     size_t at = seek(tracker, id.text);
 
     if (at == tracker->count || strcmp(tracker->entries[at]->id, id.text) != 0)
@@ -86,12 +96,10 @@ static struct tracked *find(const struct tracker *tracker,
     return tracker->entries[at];
 }
 
-static struct tracked *insert(struct tracker *tracker,
-                              const struct finding *finding)
+static struct tracked *insert(struct tracker *tracker, const char *id)
 {
-    struct phrase id = id_of(finding->source, finding->subject);
-    struct tracked *entry = calloc(1, sizeof(*entry) + strlen(id.text) + 1);
-    size_t at = seek(tracker, id.text);
+    struct tracked *entry = calloc(1, sizeof(*entry) + strlen(id) + 1);
+    size_t at = seek(tracker, id);
 
     if (!entry || !HF_ARRAY_RESERVE(tracker->entries, tracker->count,
                                     tracker->capacity)) {
@@ -99,8 +107,8 @@ static struct tracked *insert(struct tracker *tracker,
         tracker->has_failed = true;
         return NULL;
     }
-    entry->source = finding->source;
-    memcpy(entry->id, id.text, strlen(id.text));
+    entry->source = (enum notify_source)(*id - '0');
+    memcpy(entry->id, id, strlen(id));
     memmove(&tracker->entries[at + 1], &tracker->entries[at],
             (tracker->count - at) * sizeof(*tracker->entries));
     tracker->entries[at] = entry;
@@ -117,6 +125,7 @@ static void set_text(struct tracker *tracker, char **to, const char *text)
 
 static void free_entry(struct tracked *entry)
 {
+    free(entry->meaning);
     free(entry->text);
     free(entry->command);
     free(entry->output);
@@ -128,14 +137,17 @@ static bool is_settled(const struct tracked *entry)
     return entry->phase == CLOSED && !entry->unsent && !entry->is_sent_open;
 }
 
-static void drop_old_entries(struct tracker *tracker)
+/* Drops old entries, and all of the sources from `first` on. */
+static void drop_entries(struct tracker *tracker, enum notify_source first)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < tracker->count; i++) {
         struct tracked *entry = tracker->entries[i];
 
-        if (is_settled(entry) && tracker->now_ms - entry->seen_ms > 2 * FLAP_MS)
+        if (entry->source >= first ||
+            (is_settled(entry) &&
+             tracker->now_ms - entry->seen_ms > 2 * FLAP_MS))
             free_entry(entry);
         else
             tracker->entries[kept++] = entry;
@@ -177,52 +189,37 @@ static void count_problem(const struct tracker *tracker, struct tracked *entry)
 
 /* ---- a round ------------------------------------------------------------- */
 
-void tracker_begin(struct tracker *tracker, int64_t now_ms, int day,
-                   enum notify_holder holder)
+void tracker_begin(struct tracker *tracker, int64_t now_ms, int day)
 {
-    bool was_posting = tracker->is_posting;
-
-    if (holder != HOLDER_UNKNOWN || !tracker->round) {
-        tracker->holder_seen_ms = now_ms;
-        tracker->is_posting = holder == HOLDER_SELF;
-    } else if (now_ms - tracker->holder_seen_ms >= NO_HOLDER_MS) {
-        tracker->is_posting = true;
-    }
-    if (tracker->is_posting != was_posting)
-        tracker->owes_summary = tracker->is_posting;
-    if (tracker->round && day != tracker->day)
-        tracker->owes_summary = true;
+    if (!tracker->round)
+        tracker->summary_day = day;
     tracker->day = day;
     tracker->previous_ms = tracker->now_ms;
     tracker->now_ms = now_ms;
     tracker->round++;
-    drop_old_entries(tracker);
+    drop_entries(tracker, SOURCE_PAUSES);
 }
 
-static bool is_responsible(const struct tracker *tracker,
-                           enum notify_source source)
-{
-    return tracker->is_posting || source == SOURCE_SERVER;
-}
-
-/* A server that no longer posts for all still follows its open problems to
- * their end, because its successor may never have seen them. */
 bool tracker_needs(const struct tracker *tracker, enum notify_source source)
 {
-    if (source == SOURCE_PAUSES)
-        return tracker->is_posting && tracker->owes_summary;
-    for (size_t i = 0; i < tracker->count; i++) {
-        if (tracker->entries[i]->source == source &&
-            tracker->entries[i]->phase != CLOSED)
-            return true;
-    }
-    return is_responsible(tracker, source);
+    if (source >= SOURCE_PAUSES && tracker->summary_day == tracker->day)
+        return false;
+    return tracker->is_posting || source < SOURCE_OUTAGE;
+}
+
+/* The poster tells of an outage that is over, so its servers need not. */
+static void close_entry(struct tracked *entry)
+{
+    entry->phase = CLOSED;
+    if (entry->source == SOURCE_SERVICE)
+        entry->unsent = 0;
 }
 
 static void copy_finding(struct tracker *tracker, struct tracked *entry,
                          const struct finding *finding)
 {
     snprintf(entry->state, sizeof(entry->state), "%s", finding->state);
+    set_text(tracker, &entry->meaning, finding->meaning);
     set_text(tracker, &entry->text, finding->text);
     set_text(tracker, &entry->command, finding->command);
     set_text(tracker, &entry->output, NULL);
@@ -243,12 +240,11 @@ static void see_recovery(struct tracker *tracker, struct tracked *entry,
 static void see_problem(struct tracker *tracker, struct tracked *entry,
                         const struct finding *finding)
 {
-    bool is_check =
-        entry->source == SOURCE_CLUSTER || entry->source == SOURCE_SERVER;
-    bool is_new = entry->phase != OPEN ||
-                  strcmp(entry->state, finding->state) != 0 ||
-                  (finding->is_new_if_text_changes && entry->text &&
-                   strcmp(entry->text, finding->text) != 0);
+    bool is_check = entry->source < SOURCE_HOSTS;
+    const char *what =
+        finding->is_new_if_text_changes ? finding->text : finding->state;
+    uint64_t digest = hf_fnv(HF_FNV_START, what, strlen(what));
+    bool is_new = entry->phase != OPEN || entry->digest != digest;
 
     if (entry->phase == CLOSED)
         entry->began_ms = tracker->now_ms;
@@ -257,20 +253,20 @@ static void see_problem(struct tracker *tracker, struct tracked *entry,
         return;
     }
     entry->phase = OPEN;
-    if (is_new && entry->source != SOURCE_PAUSES)
+    entry->digest = digest;
+    if (is_new && entry->source < SOURCE_PAUSES)
         count_problem(tracker, entry);
     copy_finding(tracker, entry, finding);
 }
 
 bool tracker_observe(struct tracker *tracker, const struct finding *finding)
 {
-    struct tracked *entry = find(tracker, finding->source, finding->subject);
+    struct tracked *entry = find(tracker, finding);
 
-    if (!is_responsible(tracker, finding->source) &&
-        (!entry || entry->phase == CLOSED))
+    if (!tracker_needs(tracker, finding->source))
         return false;
     if (!entry)
-        entry = insert(tracker, finding);
+        entry = insert(tracker, id_of(finding).text);
     if (!entry)
         return false;
     /* The rounds in which a check had no result do not count as its failure. */
@@ -288,19 +284,19 @@ bool tracker_observe(struct tracker *tracker, const struct finding *finding)
 void tracker_add_output(struct tracker *tracker, const struct finding *finding,
                         const char *output)
 {
-    struct tracked *entry = find(tracker, finding->source, finding->subject);
+    struct tracked *entry = find(tracker, finding);
 
     if (entry)
         set_text(tracker, &entry->output, output);
 }
 
-void tracker_observe_healthy(struct tracker *tracker, enum notify_source source,
-                             const char *subject)
+void tracker_observe_healthy(struct tracker *tracker,
+                             const struct finding *finding)
 {
-    struct tracked *entry = find(tracker, source, subject);
+    struct tracked *entry = find(tracker, finding);
 
-    if (entry)
-        entry->phase = CLOSED;
+    if (entry && tracker_needs(tracker, finding->source))
+        close_entry(entry);
 }
 
 void tracker_complete(struct tracker *tracker, enum notify_source source)
@@ -308,8 +304,9 @@ void tracker_complete(struct tracker *tracker, enum notify_source source)
     for (size_t i = 0; i < tracker->count; i++) {
         struct tracked *entry = tracker->entries[i];
 
-        if (entry->source == source && entry->seen_round != tracker->round)
-            entry->phase = CLOSED;
+        if (entry->source == source && entry->seen_round != tracker->round &&
+            tracker_needs(tracker, source))
+            close_entry(entry);
     }
 }
 
@@ -325,21 +322,24 @@ static bool is_summary_due(const struct tracker *tracker)
         if (entry->phase == PENDING && entry->seen_round == tracker->round)
             return false;
     }
-    return tracker->owes_summary;
+    return tracker->summary_day != tracker->day;
 }
 
 static enum section section_of(const struct tracker *tracker,
                                const struct tracked *entry, bool is_summary)
 {
-    if (is_muted(tracker, entry) && !is_summary)
+    if (!tracker_needs(tracker, entry->source) ||
+        (is_muted(tracker, entry) && !is_summary))
         return UNMENTIONED;
     if (entry->unsent)
         return entry->phase == OPEN ? NEW : BRIEF;
     if (entry->phase != OPEN)
         return entry->is_sent_open && entry->phase == CLOSED ? OVER
                                                              : UNMENTIONED;
-    if (!is_summary || !is_responsible(tracker, entry->source))
+    if (!is_summary)
         return UNMENTIONED;
+    if (entry->source == SOURCE_NOTES)
+        return NOTE;
     return entry->source == SOURCE_PAUSES ? PAUSED : STILL_OPEN;
 }
 
@@ -362,13 +362,16 @@ static void add_entry(struct message *to, const struct tracked *entry,
 {
     struct phrase end = phrase_of("no longer %s", entry->state);
     struct phrase remark = remark_on(entry);
+    struct phrase subject =
+        phrase_of("%.*s", (int)strcspn(entry->id + 1, "\t"), entry->id + 1);
+    const char *text = entry->text ? entry->text : entry->state;
     const struct message_item item = {
         .label = sections[section].label,
-        .subject = entry->id + 1,
-        .text = section == OVER ? end.text : entry->text,
+        .subject = subject.text,
+        .text = section == OVER ? end.text : text,
         .remark = remark.text,
         .output = entry->unsent && entry->output ? entry->output : "",
-        .command = section == OVER ? "" : entry->command,
+        .command = section == OVER || !entry->command ? "" : entry->command,
     };
 
     message_add(to, &item);
@@ -389,6 +392,20 @@ static struct phrase count_sections(const struct tracker *tracker,
                              counts[section], sections[section].counted_as);
     }
     return list;
+}
+
+/* Returns what the first news means for jobs, or "". */
+static const char *meaning_of(const struct tracker *tracker, bool is_summary)
+{
+    for (size_t i = 0; i < tracker->count; i++) {
+        const struct tracked *entry = tracker->entries[i];
+        enum section section = section_of(tracker, entry, is_summary);
+
+        if (entry->meaning &&
+            section == (entry->source == SOURCE_OUTAGE ? BRIEF : NEW))
+            return entry->meaning;
+    }
+    return "";
 }
 
 /* Returns whether it is time to post, and if so counts that as an attempt. */
@@ -418,10 +435,10 @@ bool tracker_compose(struct tracker *tracker, const char *server,
     else if (is_summary && tracker->is_posting)
         headline = phrase_of("summary: all is well");
     else if (is_summary)
-        tracker->owes_summary = false;
+        tracker->summary_day = tracker->day;
     if (tracker->has_failed || !begin_attempt(tracker, headline.text[0]))
         return false;
-    message_begin(to, server, headline.text);
+    message_begin(to, meaning_of(tracker, is_summary), server, headline.text);
     for (enum section section = NEW; section < UNMENTIONED; section++) {
         for (size_t i = 0; i < tracker->count; i++) {
             if (section_of(tracker, tracker->entries[i], is_summary) == section)
@@ -450,10 +467,72 @@ void tracker_delivered(struct tracker *tracker)
             entry->told_count++;
             entry->sent_ms = tracker->now_ms;
         }
-        if (section == NEW || section == BRIEF || section == OVER)
+        if (section == NEW || section == BRIEF || section == OVER) {
             entry->is_sent_open = section == NEW;
+            entry->sent_digest = entry->digest;
+            entry->sent_recovery_id = entry->recovery_id;
+        }
     }
     if (is_summary)
-        tracker->owes_summary = false;
+        tracker->summary_day = tracker->day;
     tracker->news_since_ms = 0;
+}
+
+/* ---- the notification log ------------------------------------------------ */
+
+static void save_entry(const struct tracker *tracker,
+                       const struct tracked *entry, size_t most,
+                       struct hf_buf *to)
+{
+    struct phrase line =
+        phrase_of("%d %u %" PRId64 " %" PRIx64 " %" PRId64 " %s\t%s\n",
+                  entry->is_sent_open, entry->told_count,
+                  (tracker->now_ms - entry->sent_ms) / 1000, entry->sent_digest,
+                  entry->sent_recovery_id, entry->state, entry->id);
+
+    if (entry->source >= SOURCE_OUTAGE && entry->sent_ms &&
+        strchr(line.text, '\n') && to->size + strlen(line.text) < most)
+        (void)hf_buf_add_str(to, line.text);
+}
+
+void tracker_save(const struct tracker *tracker, size_t most, struct hf_buf *to)
+{
+    for (int is_open = 1; is_open >= 0; is_open--) {
+        for (size_t i = 0; i < tracker->count; i++) {
+            if (tracker->entries[i]->is_sent_open == is_open)
+                save_entry(tracker, tracker->entries[i], most, to);
+        }
+    }
+}
+
+static void load_entry(struct tracker *tracker, const char *line)
+{
+    struct tracked saved = {.phase = CLOSED}, *entry;
+    int is_open, age_s, id_at = 0;
+
+    if (sscanf(line, "%d %u %d %" SCNx64 " %" SCNd64 " %31[^\t]\t%n", &is_open,
+               &saved.told_count, &age_s, &saved.digest, &saved.recovery_id,
+               saved.state, &id_at) != 6 ||
+        !id_at || line[id_at] < '0' + SOURCE_OUTAGE ||
+        line[id_at] > '0' + SOURCE_JOBS)
+        return;
+    entry = insert(tracker, line + id_at);
+    if (!entry)
+        return;
+    saved.source = entry->source;
+    saved.phase = is_open ? OPEN : CLOSED;
+    saved.is_sent_open = is_open;
+    saved.sent_digest = saved.digest;
+    saved.sent_recovery_id = saved.recovery_id;
+    saved.seen_ms = tracker->now_ms;
+    saved.sent_ms = tracker->now_ms - age_s * INT64_C(1000);
+    saved.began_ms = tracker->now_ms - CHECK_WAIT_MS;
+    memcpy(entry, &saved, offsetof(struct tracked, id));
+}
+
+void tracker_load(struct tracker *tracker, const char *lines)
+{
+    drop_entries(tracker, SOURCE_OUTAGE);
+    for (const char *end; (end = strchr(lines, '\n')); lines = end + 1)
+        load_entry(tracker, phrase_of("%.*s", (int)(end - lines), lines).text);
 }

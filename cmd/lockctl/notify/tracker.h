@@ -15,16 +15,19 @@
 
 #include "cmd/lockctl/notify/message.h"
 
-/* Who has the lock that chooses the posting server. */
-enum notify_holder { HOLDER_UNKNOWN, HOLDER_SELF, HOLDER_OTHER };
-
-/* Where a finding comes from, in the order in which a message lists them. */
+/* Where a finding comes from, in the order in which a message lists them. The
+ * numbers are in the notification log. */
 enum notify_source {
-    SOURCE_CLUSTER, /* a check that all arbiters make alike */
+    SOURCE_SERVICE, /* This server cannot do its work. */
     SOURCE_SERVER,  /* a check of this server, which no other can see */
+    /* Only the poster has the others. */
+    SOURCE_OUTAGE,
+    SOURCE_CLUSTER, /* a check that all arbiters make alike */
     SOURCE_HOSTS,
     SOURCE_JOBS,
-    SOURCE_PAUSES, /* no problems, so only a summary lists them */
+    /* Only a summary lists these. */
+    SOURCE_PAUSES,
+    SOURCE_NOTES,
     SOURCES
 };
 
@@ -39,9 +42,12 @@ struct finding {
      * such problems of the subject. */
     int64_t recovery_id;
     bool is_new_if_text_changes;
+    const char *meaning; /* what happens to jobs, or NULL */
+    const char *key;     /* tells equal subjects apart, or NULL */
 };
 
-/* A tracker of zeros is new. Only `has_failed` is for the caller. */
+/* A tracker of zeros is new. The members from `is_posting` on are for the
+ * caller. */
 struct tracker {
     struct tracked **entries; /* ordered by source and subject */
     size_t count;
@@ -49,19 +55,17 @@ struct tracker {
     uint64_t round;
     int day;
     int64_t now_ms;
-    int64_t previous_ms; /* when the round before this one began */
-    int64_t holder_seen_ms;
+    int64_t previous_ms;   /* when the round before this one began */
     int64_t news_since_ms; /* 0 while there is nothing to tell */
     int64_t next_attempt_ms;
-    bool is_posting; /* for all servers, and not only for SOURCE_SERVER */
-    bool owes_summary;
+    bool is_posting; /* In this round, we speak for all servers. */
+    int summary_day; /* A summary is due unless this is `day`. */
     bool has_failed; /* Memory ran out, so a finding is lost. */
 };
 
 /* Begins a round. `now_ms` is positive, and from a steady clock. A summary
  * becomes due whenever `day` changes. */
-void tracker_begin(struct tracker *tracker, int64_t now_ms, int day,
-                   enum notify_holder holder);
+void tracker_begin(struct tracker *tracker, int64_t now_ms, int day);
 /* Returns whether the findings of this source matter in this round. */
 bool tracker_needs(const struct tracker *tracker, enum notify_source source);
 /* Records a finding. Returns whether the next message will have it as news. */
@@ -70,8 +74,8 @@ bool tracker_observe(struct tracker *tracker, const struct finding *finding);
 void tracker_add_output(struct tracker *tracker, const struct finding *finding,
                         const char *output);
 /* Records that the subject has no problem. */
-void tracker_observe_healthy(struct tracker *tracker, enum notify_source source,
-                             const char *subject);
+void tracker_observe_healthy(struct tracker *tracker,
+                             const struct finding *finding);
 /* Records that this round has seen all findings of the source, so that its
  * other problems are over. Otherwise they stay open. */
 void tracker_complete(struct tracker *tracker, enum notify_source source);
@@ -82,6 +86,13 @@ bool tracker_compose(struct tracker *tracker, const char *server,
 bool tracker_has_news(const struct tracker *tracker);
 /* Records that the message of this round has been delivered. */
 void tracker_delivered(struct tracker *tracker);
+/* Appends lines that say what the poster has delivered, the open problems
+ * first, until *to has almost `most` bytes. */
+void tracker_save(const struct tracker *tracker, size_t most,
+                  struct hf_buf *to);
+/* Replaces all that only the poster has by such lines. Malformed ones are left
+ * out. */
+void tracker_load(struct tracker *tracker, const char *lines);
 /* Frees everything, and leaves the tracker new. */
 void tracker_clear(struct tracker *tracker);
 

@@ -169,14 +169,33 @@ static bool awaits_host(const struct hf_crontab_entry *line, int64_t at_ms)
            line->list->heard_ms < at_ms;
 }
 
-static void find_missed_time(const struct hf_job_situation *situation,
-                             struct hf_job_status *status)
+/* Like next_run, for the first time since the job was last active. */
+static int64_t first_due(const struct hf_job_situation *situation,
+                         struct hf_job_status *status)
 {
     const struct hf_job_facts *facts = &situation->facts;
     int64_t listed_ms = MAX(facts->listed_ms, status->line->since_ms);
-    int64_t due_ms = next_run(
+
+    return next_run(
         situation, status,
         MAX(listed_ms, unless_future(facts->active_ms, situation->now_ms)));
+}
+
+static int64_t skipped_time(struct hf_job_situation situation,
+                            struct hf_job_status *status)
+{
+    static const struct hf_freezes none;
+    int64_t due_ms;
+
+    situation.freezes = situation.past_freezes = &none;
+    due_ms = first_due(&situation, status);
+    return due_ms <= situation.now_ms ? due_ms : 0;
+}
+
+static void find_missed_time(const struct hf_job_situation *situation,
+                             struct hf_job_status *status)
+{
+    int64_t due_ms = first_due(situation, status);
     int64_t grace_ms = situation->is_held ? GRACE_WHILE_RUNNING_MS : GRACE_MS;
 
     status->is_overdue =
@@ -449,6 +468,8 @@ void hf_job_describe(const struct hf_job *job,
         snprintf(to->schedule, sizeof(to->schedule), "%s",
                  status.line->schedule);
         to->next_ms = next_ms == HF_SCHEDULE_NEVER ? 0 : next_ms;
+        if (situation->freeze)
+            to->skipped_ms = skipped_time(*situation, &status);
     }
     for (const struct hf_crontab_entry *one = situation->lines; one;
          one = one->next)

@@ -28,7 +28,8 @@ has_told_ends() {
 
 @test "a host dies during a run" {
     install_lines web2 '* * * * * true # job: missed' \
-        '* * * * * test -e began || { sleep 5; touch began; sleep 1000; } # job: lost'
+        '* * * * * test -e began || { sleep 5; touch began; sleep 1000; } # job: lost' \
+        LOCKRUN_OPTIONS=--class=default '* * * * * true # job: own'
     # This saves the wait for the package's own sync, which web1 relies on.
     on web2 'lockctl cron sync'
     within 120 on web2 'test -e began'
@@ -91,8 +92,7 @@ has_told_ends() {
     told 60 '^OVER job shop/prod/missed'
     told 420 '^OVER host web2'
     told 120 '^OVER crontab of web1'
-    # While the webhook failed, each of the three servers took over in turn.
-    (($(most_repeats) <= 3))
+    [ "$(most_repeats)" = 1 ]
 }
 
 @test "the address is in no log, process list or answer to a host" {

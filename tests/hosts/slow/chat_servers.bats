@@ -58,8 +58,7 @@ only_problems() {
     revive_server "$stopped"
     told 180 "^OVER arbiter on $stopped"
     told 180 "^OVER server $stopped"
-    # The server that takes over repeats what has ended in the last two minutes.
-    only_problems "job shop/prod/untold|(server|arbiter on) $stopped"
+    only_problems "(server|arbiter on) $stopped"
 }
 
 @test "the majority is lost with the posting server; the survivor tells that, and its end" {
@@ -67,12 +66,14 @@ only_problems() {
     dead=$(poster)
     dead="$dead s$((${dead#s} % 3 + 1))"
     for name in $dead; do kill_server "$name"; done
-    told 240 '^PROBLEM check majority'
+    told 240 '^s. can start no job'
+    sleep 90
     for name in $dead; do revive_server "$name"; done
-    told 180 '^OVER check majority'
-    for name in $dead; do told 180 "^OVER server $name"; done
+    told 180 '^OVER arbiter on s.'
+    told 180 '^WAS A PROBLEM outage: .* from '
     becomes_healthy
-    only_problems "check majority|server (${dead/ /|})"
+    [ "$(count_told 'can start no job') $(count_told 'PROBLEM outage')" = '1 1' ]
+    only_problems 'arbiter on s.|outage'
 }
 
 @test "a healthy hour with a deploy, a pause and an upgrade of the servers posts no problem" {
@@ -89,9 +90,8 @@ only_problems() {
             test "$(systemctl show -P MainPID holdfast-notify)" != "$before"'
         within 180 is_healthy
     done
-    told 120 '^PAUSED job shop/prod/paused.*migration'
     sleep $((end - SECONDS))
     on web1 'test -e deployed'
     cat "$D/backups/posted"
-    [ "$(count_told 'PROBLEM|STILL OPEN')" = 0 ]
+    [ "$(count_told 'Holdfast on')" = 0 ]
 }

@@ -107,7 +107,7 @@ outage() {
         exits 77 '' $host "lockrun --class=$other --key=$other/prod/daily true"
         exits 77 '' $host "lockrun --class=$own --key=$other/prod/daily true"
         exits 77 '' s1 "$as lockctl freeze $other/ --until=1h --reason=test"
-        exits 1 '' s1 "$as lockctl forget $other/prod/daily"
+        exits 77 '' s1 "$as lockctl forget $other/prod/daily"
         on s1 "lockctl jobs $other/prod/daily | grep ' ok '
             $as lockctl freeze $own/ --until=1h --reason=test; $as lockctl thaw $own/"
     done
