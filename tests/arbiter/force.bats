@@ -76,6 +76,7 @@ teardown() {
 
 @test "approve accepts the path of a command, as force-release does" {
     echo 'operators: [unix:daemon, unix:games]' >"$D/classes/default.yaml"
+    admit_all_users
     arbiter_stop
     arbiter_start --config="$D/arbiter.yaml"
     key=$D/job.sh

@@ -10,6 +10,7 @@ setup() {
     chmod 755 "$D"
     cd "$D"
     at_noon
+    admit_all_users
     arbiter_start --identity-records=3
     export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=/nonexistent
 }

@@ -437,6 +437,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
 }
 
 @test "lockctl jobs still counts a failure after a hand-over and a trim of the trail" {
+    admit_all_users
     force_setup
     begin --trail-size=1
     as nobody lockrun --key=t/n/k -- sh -c 'until lockctl ls --waiting t/n/k | grep -q next; do sleep 0.1; done
@@ -875,6 +876,7 @@ serve_tiers() {
 
 @test "an identity that fills the trail pushes out only its own rows" {
     local during inside
+    admit_all_users
     force_setup
     begin --trail-size=1
     during=$(as nobody lockrun --key=t/n/k -- date +@%s.%3N)

@@ -3,14 +3,12 @@
 #include "cmd/lockctl/notify/log.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "client/call.h"
 
 /* The first line has the version of the format, the members of struct
  * notify_log, and the day of the last summary. The tracker's lines follow. */
-#define HEADER(I64) "1 %" I64 " %" I64 " %" I64 " %" I64 " %" I64 " %d\n"
+enum { FORMAT, SAVED, SERVED, TOLD, OUTAGE_FROM, OUTAGE_UNTIL, DAY, NUMBERS };
 
 bool notify_log_load(struct lockctl *ctl, struct notify_log *log,
                      struct tracker *tracker, int64_t *resumed_ms)
@@ -19,18 +17,15 @@ bool notify_log_load(struct lockctl *ctl, struct notify_log *log,
                               .key = HF_NOTIFY_KEY};
     bool is_read = !hf_call(&ctl->sys, ctl->transport, &show, NULL);
     const char *text = show.out.notify_log.text;
-    struct notify_log saved;
-    int day;
+    int64_t saved[NUMBERS];
+    const char *rest = text ? tracker_read_numbers(text, saved, NUMBERS) : NULL;
 
     *resumed_ms = show.out.notify_log.resumed_ms;
-    if (text &&
-        sscanf(text, HEADER(SCNd64), &saved.saved_ms, &saved.served_ms,
-               &saved.told_ms, &saved.outage_from_ms, &saved.outage_until_ms,
-               &day) == 6 &&
-        saved.saved_ms > log->saved_ms) {
-        *log = saved;
-        tracker->summary_day = day;
-        tracker_load(tracker, text + strcspn(text, "\n"));
+    if (rest && saved[FORMAT] == 1 && saved[SAVED] > log->saved_ms) {
+        *log = (struct notify_log){saved[SAVED], saved[SERVED], saved[TOLD],
+                                   saved[OUTAGE_FROM], saved[OUTAGE_UNTIL]};
+        tracker->summary_day = (int)saved[DAY];
+        tracker_load(tracker, rest);
     } else if (is_read && !log->saved_ms) {
         tracker->summary_day = -1;
     }
@@ -57,9 +52,11 @@ bool notify_log_save(struct lockctl *ctl, struct notify_log *log,
 
     /* A write that seems to fail may still take effect. */
     log->saved_ms = now_ms;
-    (void)hf_buf_printf(&text, HEADER(PRId64), log->saved_ms, log->served_ms,
-                        log->told_ms, log->outage_from_ms, log->outage_until_ms,
-                        tracker->summary_day);
+    (void)hf_buf_printf(
+        &text,
+        "1 %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %d \n",
+        log->saved_ms, log->served_ms, log->told_ms, log->outage_from_ms,
+        log->outage_until_ms, tracker->summary_day);
     tracker_save(tracker, HF_NOTIFY_LOG_SIZE, &text);
     is_written = !text.failed && put(ctl, text.data);
     hf_buf_clear(&text);

@@ -2,6 +2,7 @@
 /* Decides what is posted, and when; see tracker.h. */
 #include "cmd/lockctl/notify/tracker.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,8 +35,8 @@ struct tracked {
     enum notify_source source;
     enum { CLOSED, PENDING, OPEN } phase; /* PENDING: see CHECK_WAIT_MS */
     char state[32];
-    uint64_t digest; /* Another digest is a new problem. */
-    char *meaning;   /* These four may be NULL. */
+    int64_t digest; /* Another digest is a new problem. */
+    char *meaning;  /* These four may be NULL. */
     char *text;
     char *command;
     char *output;
@@ -46,7 +47,7 @@ struct tracked {
 
     unsigned int unsent; /* problems that have begun since the last message */
     bool is_sent_open;
-    uint64_t sent_digest;
+    int64_t sent_digest;
     int64_t sent_recovery_id;
     int64_t sent_ms;         /* when a new problem was last told */
     unsigned int told_count; /* see JOB_FLAP_COUNT */
@@ -243,7 +244,7 @@ static void see_problem(struct tracker *tracker, struct tracked *entry,
     bool is_check = entry->source < SOURCE_HOSTS;
     const char *what =
         finding->is_new_if_text_changes ? finding->text : finding->state;
-    uint64_t digest = hf_fnv(HF_FNV_START, what, strlen(what));
+    int64_t digest = (uint32_t)hf_fnv(HF_FNV_START, what, strlen(what));
     bool is_new = entry->phase != OPEN || entry->digest != digest;
 
     if (entry->phase == CLOSED)
@@ -485,7 +486,7 @@ static void save_entry(const struct tracker *tracker,
                        struct hf_buf *to)
 {
     struct phrase line =
-        phrase_of("%d %u %" PRId64 " %" PRIx64 " %" PRId64 " %s\t%s\n",
+        phrase_of("%d %u %" PRId64 " %" PRId64 " %" PRId64 " %s\t%s\n",
                   entry->is_sent_open, entry->told_count,
                   (tracker->now_ms - entry->sent_ms) / 1000, entry->sent_digest,
                   entry->sent_recovery_id, entry->state, entry->id);
@@ -505,29 +506,44 @@ void tracker_save(const struct tracker *tracker, size_t most, struct hf_buf *to)
     }
 }
 
+const char *tracker_read_numbers(const char *text, int64_t *to, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        char *end;
+
+        errno = 0;
+        to[i] = strtoll(text, &end, 10);
+        if (errno || end == text || *end != ' ' || to[i] < -1 ||
+            to[i] > INT64_C(1) << 48)
+            return NULL;
+        text = end + 1;
+    }
+    return text;
+}
+
 static void load_entry(struct tracker *tracker, const char *line)
 {
-    struct tracked saved = {.phase = CLOSED}, *entry;
-    int is_open, age_s, id_at = 0;
+    enum { IS_OPEN, TOLD_COUNT, AGE_S, DIGEST, RECOVERY_ID, NUMBERS };
+    int64_t saved[NUMBERS];
+    const char *state = tracker_read_numbers(line, saved, NUMBERS);
+    const char *tab = state ? strchr(state, '\t') : NULL;
+    struct tracked *entry;
 
-    if (sscanf(line, "%d %u %d %" SCNx64 " %" SCNd64 " %31[^\t]\t%n", &is_open,
-               &saved.told_count, &age_s, &saved.digest, &saved.recovery_id,
-               saved.state, &id_at) != 6 ||
-        !id_at || line[id_at] < '0' + SOURCE_OUTAGE ||
-        line[id_at] > '0' + SOURCE_JOBS)
+    if (!tab || tab[1] < '0' + SOURCE_OUTAGE || tab[1] > '0' + SOURCE_JOBS)
         return;
-    entry = insert(tracker, line + id_at);
+    entry = insert(tracker, tab + 1);
     if (!entry)
         return;
-    saved.source = entry->source;
-    saved.phase = is_open ? OPEN : CLOSED;
-    saved.is_sent_open = is_open;
-    saved.sent_digest = saved.digest;
-    saved.sent_recovery_id = saved.recovery_id;
-    saved.seen_ms = tracker->now_ms;
-    saved.sent_ms = tracker->now_ms - age_s * INT64_C(1000);
-    saved.began_ms = tracker->now_ms - CHECK_WAIT_MS;
-    memcpy(entry, &saved, offsetof(struct tracked, id));
+    snprintf(entry->state, sizeof(entry->state), "%.*s", (int)(tab - state),
+             state);
+    entry->is_sent_open = saved[IS_OPEN];
+    entry->phase = entry->is_sent_open ? OPEN : CLOSED;
+    entry->told_count = (unsigned int)saved[TOLD_COUNT];
+    entry->sent_ms = tracker->now_ms - saved[AGE_S] * 1000;
+    entry->digest = entry->sent_digest = saved[DIGEST];
+    entry->recovery_id = entry->sent_recovery_id = saved[RECOVERY_ID];
+    entry->seen_ms = tracker->now_ms;
+    entry->began_ms = tracker->now_ms - CHECK_WAIT_MS;
 }
 
 void tracker_load(struct tracker *tracker, const char *lines)

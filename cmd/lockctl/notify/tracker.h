@@ -93,6 +93,9 @@ void tracker_save(const struct tracker *tracker, size_t most,
 /* Replaces all that only the poster has by such lines. Malformed ones are left
  * out. */
 void tracker_load(struct tracker *tracker, const char *lines);
+/* Reads `count` decimal numbers from -1 to 2^48, each followed by a space.
+ * Returns the rest of the text, or NULL. */
+const char *tracker_read_numbers(const char *text, int64_t *to, size_t count);
 /* Frees everything, and leaves the tracker new. */
 void tracker_clear(struct tracker *tracker);
 

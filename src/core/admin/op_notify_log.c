@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "core/access/access.h"
 #include "core/op.h"
 
 #define PATH HF_PATH_ROOT "notify-log"
@@ -14,7 +15,7 @@ static void start(struct hf_op *op)
     const char *text = op->request->in.notify_log.text;
     struct hf_value *value = &op->job.value;
 
-    if (!hf_seal_require_open(op))
+    if (!hf_access_has_valid_key(op) || !hf_seal_require_open(op))
         return;
     hf_txn_begin(&op->txn);
     if (op->request->kind == HF_REQUEST_NOTIFY_LOG_SHOW) {
