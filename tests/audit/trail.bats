@@ -681,6 +681,8 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     lockrun --key=t/n/due --expect-every=1s -- true
     start_job t/n/dies
     answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
+    # Just after a restart, only a job that was overdue before is overdue.
+    within 30 eval "ctl get --prefix '' | grep -a '\"overdue\":true'"
     arbiter_stop
     ctl put other 1
     ctl put other 2

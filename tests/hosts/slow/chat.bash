@@ -40,3 +40,15 @@ install_lines() {
         'LOCKRUN_OPTIONS=--class=batch --namespace=shop/prod --output-on-failure' \
         "${@:2}" | on "$1" 'crontab -'
 }
+
+poster() { on web1 'lockctl show local/holdfast:servers/notify --json' | grep -o '"s[123]"' | head -n 1 | tr -d '"'; }
+
+# The link goes first, so that the server can release nothing.
+kill_server() {
+    hub ip link set "vb-$1" down
+    on "$1" 'units=$(echo holdfast-{notify,arbiter,etcd}); systemctl kill -s KILL $units; systemctl stop $units'
+}
+revive_server() {
+    hub ip link set "vb-$1" up
+    on "$1" 'systemctl start --no-block holdfast-etcd holdfast-arbiter'
+}

@@ -7,18 +7,6 @@ load chat
 
 declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
 
-poster() { on web1 'lockctl show local/holdfast:servers/notify --json' | grep -o '"s[123]"' | head -n 1 | tr -d '"'; }
-
-# The link goes first, so that the server can release nothing.
-kill_server() {
-    hub ip link set "vb-$1" down
-    on "$1" 'units=$(echo holdfast-{notify,arbiter,etcd}); systemctl kill -s KILL $units; systemctl stop $units'
-}
-revive_server() {
-    hub ip link set "vb-$1" up
-    on "$1" 'systemctl start --no-block holdfast-etcd holdfast-arbiter'
-}
-
 # only_problems REGEX: forget the messages, and fail if a problem has had another subject.
 only_problems() {
     forget_messages >"$D/told"
