@@ -94,7 +94,8 @@ static enum hf_err await_result(pid_t pid, int fd, const char *what,
             "%s has not answered for %d s; is its file server down?", what,
             limit_s);
     }
-    (void)hf_wait_child(pid);
+    /* It has finished, but its user may have stopped it before its exit. */
+    child_stop(pid);
     if (read(fd, &received, sizeof(received)) != sizeof(received))
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the process that used %s has died", what);
@@ -119,12 +120,13 @@ enum hf_err child_call(enum hf_err (*function)(const void *argument,
     pid = fork();
     if (pid == 0) {
         struct hf_error result = {.code = HF_ERR_OK};
+        int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 
-        if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
-            _exit(126);
         /* A child that hangs must not keep the reader of our output waiting. */
-        close(STDOUT_FILENO);
-        close(STDERR_FILENO);
+        if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent ||
+            null < 0 || dup2(null, STDOUT_FILENO) < 0 ||
+            dup2(null, STDERR_FILENO) < 0)
+            _exit(126);
         result.code = function(argument, &result);
         _exit(hf_write_all(ends[1], &result, sizeof(result)) != 0);
     }

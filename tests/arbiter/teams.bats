@@ -60,6 +60,8 @@ pauses() { as "$1" "${clock[@]}" lockctl freeze "$2" --until=1h --reason=test; }
 
 @test "N07: a user who stops the sync delays the users after it by seconds" {
     local sync
+    admit_all_users
+    operator policy apply
     echo 'app2:x:4243:4243::/:/bin/sh' >>web1/etc/passwd
     OPTIONS=--class=default write_crontab web1 '0 3 * * * app true # job: a' '0 3 * * * app2 true # job: b'
     kill -STOP "$arbiter_pid"
@@ -70,8 +72,8 @@ pauses() { as "$1" "${clock[@]}" lockctl freeze "$2" --until=1h --reason=test; }
     kill -CONT "$arbiter_pid"
     within 40 gone $sync
     cat synced
-    grep 'the jobs of app are not listed' synced
-    grep 'app2' synced
+    grep 'the jobs of app are not listed: .* has not answered' synced
+    grep 'listed 1 job of app2' synced
     gone "$(<pid)"
 }
 
