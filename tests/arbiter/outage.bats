@@ -92,6 +92,24 @@ ends() {
     runs_are ran
 }
 
+@test "a line that only shares its key with a later run says that it was skipped; a wrong clock skips none" {
+    local dump="lockrun --class=$CLASS --key=shop/db -- sh -c 'echo dump >>ran'" line='echo ran >>ran # job: report'
+    echo "0 3 * * * root $dump" >web1/etc/cron.d/plain
+    api web2 locks/shop/prod/report -d "{\"class\":\"$CLASS\",\"started_ms\":99999999999999}" >answer
+    api web2 "sessions/$(member session <answer)" -f -X DELETE
+    outage_with "0 3 * * * root $line"
+    starts dump at web1 ./cron -c 'sh -c "$0"; exit' "$dump"
+    starts report fires web1 "$line"
+    are_delayed 2
+    signal_delayed STOP shop/
+    SERVED=0 it_is 1 03:10
+    at web2 lockrun --class=$CLASS --key=shop/db -- sh -c 'echo vacuum >>ran'
+    signal_delayed CONT shop/
+    ends dump report
+    grep 'has had its run.*nothing was run' dump.mail
+    runs_are vacuum ran
+}
+
 @test "a delayed run waits for the lease of the run that the outage has stopped" {
     local line='echo ran >>ran # job: report'
     has_crontab web1 "0 3 * * * root $line"

@@ -305,6 +305,11 @@ static void report_duplicate(struct run *run)
     const struct lockrun_options *options = run->options;
     struct hf_hold_info earlier = once_earlier_run(answer, run->fsm.wall);
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
+    int64_t due_ms = run->fsm.job_run.scheduled_ms;
+    /* Lines of different times may share a --key to exclude each other. */
+    bool may_be_other_line =
+        options->key && due_ms &&
+        answer->earlier.run.started_ms >= due_ms + HF_PERIOD_MINUTE;
     const char *what;
 
     (void)hf_buf_printf(&text, "%s ",
@@ -312,7 +317,7 @@ static void report_duplicate(struct run *run)
     once_describe_duplicate(options, &run->fsm.job_run, answer, &text);
     what = text.data ? text.data : run->fsm.key;
     run_set_reason(run, what);
-    if (once_is_other_job(options, answer) ||
+    if (once_is_other_job(options, answer) || may_be_other_line ||
         (!options->skips && isatty(STDERR_FILENO)))
         say(&run->say,
             "%s; nothing was run; --once-per=off runs it all the same", what);

@@ -65,12 +65,15 @@ static bool is_period_used(const struct hf_job *job,
 }
 
 /* Return whether `other` has done the work of a run that an outage has delayed.
+ * The delay lasts an hour at most, so a later start is that of a wrong clock.
  */
 static bool replaces(const struct hf_job_run *other,
                      const struct hf_job_run *run)
 {
     return run->scheduled_ms && !is_same_run(other, run) &&
-           other->started_ms >= run->scheduled_ms;
+           other->started_ms >= run->scheduled_ms &&
+           other->started_ms <=
+               run->started_ms + HF_PERIOD_HOUR + HF_CLOCK_TOLERANCE_MS;
 }
 
 bool hf_job_is_duplicate(const struct hf_job *job, const struct hf_job_run *run,
