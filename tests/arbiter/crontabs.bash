@@ -8,7 +8,7 @@ FLEET="--class=$CLASS --namespace=shop/prod"
 
 # team_class NAME ALLOWED OPERATORS: write the class of a team that owns the keys below NAME/.
 team_class() {
-    printf '%s\n' 'scope: fleet' "reserves: [$1/*]" "allow: [$2]" "operators: [$3]" \
+    printf '%s\n' 'scope: fleet' "reserves: [$1/*, local/$1/*]" "allow: [$2]" "operators: [$3]" \
         'enforcement: advisory' 'quorum_loss: closed' >"$D/classes/$1.yaml"
 }
 

@@ -157,7 +157,7 @@ has_logged() { ask GET "/v1/notify-log/$LOCK" | grep -F -- "$1"; }
     arbiter_start --config="$D/arbiter.yaml"
     notifier_start
     told '^Jobs start again'
-    told '^WAS A PROBLEM outage: no job could start for about 20m.*, from 20.*Z to 20.*Z'
+    told '^WAS A PROBLEM outage: no server was seen to work for about 20m.*, from 20.*Z to 20.*Z'
     lacks posted 'all is well'
 }
 

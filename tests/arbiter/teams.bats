@@ -42,6 +42,7 @@ pauses() { as "$1" "${clock[@]}" lockctl freeze "$2" --until=1h --reason=test; }
     for options in "$PAY" '--class=shop --namespace=pay/prod' '--class=batch --namespace=pay/prod'; do
         OPTIONS=$options exits 77 '' fires web1 'touch ran # job: other'
     done
+    exits 77 reserved at web1 lockrun --class=batch --key="$(at pay1 lockrun --class=pay printenv LOCK_KEY)" touch ran
     [ ! -e ran ]
 
     local -A job=([bin]=pay/prod/settle [daemon]=shop/prod/invoices [sys]=ops/report)

@@ -438,12 +438,13 @@ static bool catch_up(struct poller *poller, uint64_t token, bool can_grant)
 static void see_outage(struct poller *poller)
 {
     const struct notify_log *log = &poller->log;
-    struct phrase text = phrase_of(
-        "no job could start for about %s, from %s to %s; cron's lines that "
-        "still wait run now, and the others will be told as overdue",
-        hf_age_print(log->outage_until_ms - log->outage_from_ms).text,
-        hf_utc_print_ms(log->outage_from_ms, 0).text,
-        hf_utc_print_ms(log->outage_until_ms, 0).text);
+    struct phrase text =
+        phrase_of("no server was seen to work for about %s, from %s to %s; "
+                  "cron's lines that "
+                  "still wait run now, and the others have missed that run",
+                  hf_age_print(log->outage_until_ms - log->outage_from_ms).text,
+                  hf_utc_print_ms(log->outage_from_ms, 0).text,
+                  hf_utc_print_ms(log->outage_until_ms, 0).text);
     const struct finding finding = {.source = SOURCE_OUTAGE,
                                     .subject = "outage",
                                     .state = "out of service",

@@ -70,7 +70,7 @@ note() { echo "--- $(date -u +%T) $*" >>"$D/backups/posted"; }
     sleep 240
     note 'the switch is back'
     for name in s1 s2 s3; do hub ip link set vb-$name up; done
-    told 120 '^WAS A PROBLEM outage: no job could start for about 4m'
+    told 120 '^WAS A PROBLEM outage: no server was seen to work for about 4m'
     sleep 130
 }
 

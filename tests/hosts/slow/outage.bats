@@ -79,7 +79,7 @@ outage() {
     set_up_chat
     recipe docs/cron.md 'reserves:' | sed 's/, unix:dan//' | on s1 'mkdir -p /etc/holdfast/classes.d
         cd /etc/holdfast/classes.d; cat >pay.yaml
-        sed "s/cert:pay/cert:web/; s/pay/shop/; s/carol/alice/" pay.yaml >shop.yaml; lockctl policy apply'
+        sed "s/cert:pay/cert:web/; s/pay/shop/g; s/carol/alice/" pay.yaml >shop.yaml; lockctl policy apply'
     on locks 'dpkg -i packages/holdfast{,-arbiter}_*.deb'
     { recipe arbiter.8 'listen:' | sed s/locks.example.org/locks/; echo 'notify: http://web1:8000/single'; } |
         on locks 'cat >/etc/holdfast/arbiter.yaml'
