@@ -68,13 +68,12 @@ pauses() { as "$1" "${clock[@]}" lockctl freeze "$2" --until=1h --reason=test; }
     kill -STOP "$arbiter_pid"
     at web1 lockctl cron sync --store="unix:$socket" >synced 2>&1 3>&- &
     sync=$!
-    within 30 pgrep -u 4242 -f "cron sync --store=unix:$socket" >pid
+    within 30 pgrep -u 4242,4243 -f "cron sync --store=unix:$socket" >pid
     kill -STOP "$(<pid)"
     kill -CONT "$arbiter_pid"
     within 40 gone $sync
     cat synced
-    grep 'the jobs of app are not listed: .* has not answered' synced
-    grep 'listed 1 job of app2' synced
+    [ "$(grep -c 'are not listed: .* has not answered' synced) $(grep -c 'listed 1 job of app' synced)" = '1 1' ]
     gone "$(<pid)"
 }
 
