@@ -478,6 +478,8 @@ is_decided() {
 @test "a restore brings back the expected jobs of the snapshot, and does not report a lost run as a success" {
     begin
     lockrun --key=t/n/old --expect-every=1s -- true
+    # Just after a restore, only a job that was overdue before is overdue.
+    within 30 eval "ctl get --prefix '' | grep -a '\"overdue\":true'"
     lockctl cluster snapshot
     lockrun --key=t/n/new --expect-every=1h -- true
     all stop
