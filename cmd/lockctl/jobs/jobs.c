@@ -358,7 +358,8 @@ static size_t print_hosts(struct lockctl *ctl,
             continue;
         if (!host->is_silent)
             hf_escape_line(&ctl->out, "%s: %s (see lockctl doctor there)",
-                           hf_host_name(host->identity, host->host), host->problem);
+                           hf_host_name(host->identity, host->host),
+                           host->problem);
         else if (is_problem || !ctl->options.is_check)
             hf_escape_line(&ctl->out,
                            "%s: silent, last seen %s ago; is the host up, and "

@@ -246,7 +246,7 @@ int lockctl_freeze(struct lockctl *ctl)
 
 int lockctl_thaw(struct lockctl *ctl)
 {
-    struct hf_buf skipped = HF_BUF_INIT(SIZE_MAX);
+    struct hf_buf skipped = HF_BUF_INIT(SIZE_MAX / 4);
     int status =
         freeze_or_thaw(ctl, lockctl_request(ctl, HF_REQUEST_THAW), &skipped);
 

@@ -222,6 +222,9 @@ static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
     if (job->failures && has_succeeded(&run->result))
         job->recovery = recovery_from(&job->last, now_ms);
     job->last = *run;
+    /* `counted` has that already. */
+    if (run->who.run.period_ms)
+        job->last.who.run.started_ms = 0;
     job->was_overdue = false;
     job->output[0] = '\0';
     job->has_new_outcome = true;
