@@ -175,7 +175,7 @@ at_most_one() {
     echo "notify_command: cat >>$D/posted" >"$D/holdfast.yaml"
     HOLDFAST_CONFIG=$D/holdfast.yaml lockctl notify 3>&- &
     pids+=($!)
-    within 60 eval 'lockctl ls | grep servers/notify'
+    within 60 eval 'lockctl ls local/holdfast:servers/notify | grep servers/notify'
     serve new 'a b' 'coord: [b]'
     first_epoch b
     lockctl cluster move -n --json | grep '"waits_for":"[^"]*servers/notify"'
@@ -325,10 +325,14 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
 
     # See tests/etcd/cron_line.bats for these variables.
     later=(env "LD_PRELOAD=$("$HF_SRC/tests/lib/with-clock" +0 printenv LD_PRELOAD) libc.so.6"
-        FAKETIME=+12m FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1)
+        "FAKETIME_TIMESTAMP_FILE=$D/offset" FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1)
     arbiter() { exec "${later[@]}" arbiter "$@"; }
+    echo +0 >"$D/offset"
     serve later 'a b' "$ENTITY_B"
     within 30 is_ready
+    # No job becomes overdue in the first two minutes of an arbiter.
+    [ "$(states)" = 'e/missed/k new e/n/k new t/n/k new' ]
+    echo +12m >"$D/later" && mv "$D/later" "$D/offset"
     for key in t/n/k e/n/k; do "${later[@]}" lockrun --class=batch --key=$key -- true; done
     [ "$(states)" = 'e/missed/k overdue e/n/k ok t/n/k ok' ]
     [ "$(states --cluster=a)" = 't/n/k ok' ]
@@ -425,6 +429,8 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
     serve old a 'coord: [a]'
     move a
     lockrun --key=e/n/k --expect-every=1s -- true
+    # Just after a restart, only a job that was overdue before is overdue.
+    within 30 eval "'$etcdctl' --endpoints=$url_a get --prefix /$BATS_TEST_NUMBER/ | grep -a '\"overdue\":true'"
     serve new 'a b' "$ENTITY_B"
     move b
     lockrun --key=e/n/s --slots=2 --expect-every=1s -- true

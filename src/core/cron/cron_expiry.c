@@ -33,20 +33,27 @@ void hf_cron_note_answer(struct hf_core *core, bool is_serving)
 {
     struct hf_cron_expiry *expiry = &core->cron_expiry;
 
+    if (!expiry->served_ms)
+        expiry->served_ms = now_ms(core);
     if (!expiry->outage_at.ns ||
         hf_time_reached(expiry->outage_at, core->now)) {
         expiry->resumed_at = core->now;
         expiry->resumed_ms = now_ms(core);
+        expiry->began_ms = expiry->served_ms;
     }
-    if (is_serving)
+    if (is_serving) {
         expiry->outage_at = hf_time_add(core->now, OUTAGE);
+        expiry->served_ms = now_ms(core);
+    }
 }
 
-int64_t hf_cron_just_resumed_ms(const struct hf_core *core)
+int64_t hf_cron_recent_outage_ms(const struct hf_core *core)
 {
-    int64_t resumed_ms = core->cron_expiry.resumed_ms;
+    const struct hf_cron_expiry *expiry = &core->cron_expiry;
 
-    return llabs(now_ms(core) - resumed_ms) < CATCH_UP_MS ? resumed_ms : 0;
+    return llabs(now_ms(core) - expiry->resumed_ms) < CATCH_UP_MS
+               ? expiry->began_ms
+               : 0;
 }
 
 static bool is_long_ago(const struct hf_core *core, struct hf_time at)

@@ -34,6 +34,10 @@ struct hf_cron_expiry {
     /* The end of the last outage, or else our start, on both clocks. */
     struct hf_time resumed_at;
     int64_t resumed_ms;
+    /* The last poll that the store has served, and the last before that outage;
+     * or else our start. In ms since 1970. */
+    int64_t served_ms;
+    int64_t began_ms;
     struct hf_time next_at; /* No pass starts before this time. */
 };
 
@@ -41,9 +45,9 @@ struct hf_cron_expiry {
  * `is_serving`, that was a poll, and the store takes writes too. */
 void hf_cron_note_answer(struct hf_core *core, bool is_serving);
 
-/* Return when grants resumed, in ms since 1970, if that was within the last two
- * minutes. Otherwise return 0. */
-int64_t hf_cron_just_resumed_ms(const struct hf_core *core);
+/* If an outage has ended within the last two minutes, return when it began, in
+ * ms since 1970. Otherwise return 0. */
+int64_t hf_cron_recent_outage_ms(const struct hf_core *core);
 
 /* Return whether the job is orphaned, and its record does not say so yet. An
  * unlisted job of a revoked host counts too. */

@@ -272,7 +272,7 @@ static bool may_be_delayed(const struct hf_job_situation *situation)
     const struct hf_job_facts *facts = &situation->facts;
 
     return !facts->was_overdue &&
-           MAX(facts->listed_ms, facts->due.since_ms) < situation->resumed_ms;
+           MAX(facts->listed_ms, facts->due.since_ms) < situation->outage_ms;
 }
 
 struct hf_job_status hf_job_status_of(const struct hf_job_situation *situation)

@@ -50,7 +50,7 @@ struct hf_job_situation {
     const struct hf_freezes *freezes;
     const struct hf_freezes *past_freezes;
     int64_t now_ms;
-    int64_t resumed_ms; /* see hf_cron_just_resumed_ms */
+    int64_t outage_ms; /* see hf_cron_recent_outage_ms */
 };
 
 struct hf_job_status {

@@ -122,7 +122,7 @@ static struct hf_job_situation situation_of(const struct hf_op *op,
         .freezes = &core->seal.freezes,
         .past_freezes = &op->u.job_list.past_freezes,
         .now_ms = op->request->out.jobs.now_ms,
-        .resumed_ms = hf_cron_just_resumed_ms(core),
+        .outage_ms = hf_cron_recent_outage_ms(core),
     };
 
     situation.facts.due = hf_job_entry_due(core, entry);
