@@ -745,8 +745,12 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     answers 200 PUT /v1/expected/t/n/k '{"every_ms":1000}'
     within 30 exits 1 overdue lockctl jobs --check
     writes() { ctl get --prefix '' -w fields | grep -A3 '^"Key".*/job/' | grep Version; }
-    lockrun --key=t/n/k --expect-every=1s -- true
+    # The second write records that the job is overdue.
+    within 30 eval "writes | grep ': 2$'"
+    answers 200 PUT /v1/expected/t/n/k '{"every_ms":3600000}'
     [ "$(writes)" = '"Version" : 3' ]
+    lockrun --key=t/n/k --expect-every=1h -- true
+    [ "$(writes)" = '"Version" : 5' ]
 }
 
 @test "freezes, changes of the policy and revocations are in the trail" {
