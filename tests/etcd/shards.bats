@@ -332,7 +332,8 @@ states() { lockctl jobs "$@" | awk '$1 ~ /\/k$/ { print $1, $2 }' | sort | xargs
     within 30 is_ready
     # No job becomes overdue in the first two minutes of an arbiter.
     [ "$(states)" = 'e/missed/k new e/n/k new t/n/k new' ]
-    echo +12m >"$D/later" && mv "$D/later" "$D/offset"
+    echo +12m >"$D/offset.new"
+    mv "$D/offset.new" "$D/offset"
     for key in t/n/k e/n/k; do "${later[@]}" lockrun --class=batch --key=$key -- true; done
     [ "$(states)" = 'e/missed/k overdue e/n/k ok t/n/k ok' ]
     [ "$(states --cluster=a)" = 't/n/k ok' ]
