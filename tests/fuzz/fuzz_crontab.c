@@ -60,6 +60,12 @@ static struct hf_request *answer(struct hf_transport *transport,
     return described;
 }
 
+static int no_fd(struct hf_transport *transport)
+{
+    (void)transport;
+    return -1;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct account account = {
@@ -70,8 +76,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                               .user = "app",
                               .is_debian = size % 2};
     const struct cron_host host = {&crontab, &account};
-    static const struct hf_transport_ops ops = {.submit = describe,
-                                                .next = answer};
+    static const struct hf_transport_ops ops = {
+        .submit = describe, .next = answer, .fd = no_fd};
     struct hf_transport store = {.ops = &ops};
     struct hf_sys sys;
     struct user_jobs jobs = {
