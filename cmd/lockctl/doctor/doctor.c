@@ -225,7 +225,7 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
 /* Returns an item of the comma-separated `list` that `other` lacks, or "". */
 static struct phrase find_missing(const char *other, const char *list)
 {
-    struct phrase item;
+    struct phrase item = {""};
 
     while (hf_map_next(&list, item.text, sizeof(item.text))) {
         if (!hf_map_list_contains(other, item.text))

@@ -23,7 +23,7 @@ static struct phrase without_slot(const char *key)
 
 struct phrase job_name_of(const char *key)
 {
-    struct phrase name;
+    struct phrase name = {""};
 
     hf_key_base_name(key, name.text);
     return name;
