@@ -42,12 +42,13 @@ print(count)' "$port" >connections
     returned=$SECONDS
     on web2 lockrun --key=t/n/short --ttl=5s -- sh -c 'until [ -e end ]; do sleep 1; done' 3>&- &
     local short=$!
-    within 120 have_ended
-    echo "# $(<connections) connections in a minute; all were answered after $((SECONDS - returned)) s" >&3
+    within 600 have_ended
+    local took=$((SECONDS - returned))
+    echo "# $(<connections) connections in a minute; all were answered after $took s" >&3
     touch end
     wait $long
     wait $short
-    (($(<connections) <= 2 * 2000))
+    ((took <= 120 && $(<connections) <= 2 * 2000))
     [ "$(sort ./*.ended | uniq -c | xargs)" = '500 0 1500 75' ]
     [ -z "$(cat ./*.mail)" ]
 }
