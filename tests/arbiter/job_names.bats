@@ -143,10 +143,10 @@ teardown() { arbiter_teardown; }
 }
 
 @test "N23: lockctl run reads /etc/environment as cron does, and shows a person the output" {
-    printf '%s\n' 'export PROXY=p' 'QUOTED="a b"' '# OFF=1' 'OWN=old' "PATH=$PATH:/opt/app" >web1/etc/environment
-    OPTIONS="$FLEET --output-on-failure" has_crontab web1 OWN=new '0 4 * * * root echo "$PROXY,$QUOTED,$OFF,$OWN,${PATH##*:}" # job: probe'
+    printf '%s\n' 'export PROXY=p' 'QUOTED="a b"' '# OFF=1' 'OWN=old' PATH=/opt/app >web1/etc/environment
+    OPTIONS="$FLEET --output-on-failure" has_crontab web1 'OWN="new "' '0 4 * * * root echo "$PROXY,$QUOTED,$OFF,$OWN,$PATH" # job: probe'
     [ -z "$(at web1 lockctl run probe 2>&1)" ]
-    exits 0 'p,a b,,new,/opt/app' at web1 script -qec 'lockctl run probe' /dev/null </dev/null
+    exits 0 'p,a b,,new,/usr/bin:/bin' at web1 script -qec 'lockctl run probe' /dev/null </dev/null
 }
 
 @test "the success of lockctl run satisfies --until-success, and its failure does not" {

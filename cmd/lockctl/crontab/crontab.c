@@ -25,7 +25,7 @@ static char *take_field(char **rest)
 }
 
 /* Removes the blanks around a variable's value, and then a pair of quotes. */
-static char *trim_value(char *value)
+static char *trim_value(char *value, bool is_debian)
 {
     size_t size;
 
@@ -35,7 +35,10 @@ static char *trim_value(char *value)
         value[--size] = '\0';
     if (size < 2 || !strchr("'\"", *value) || value[size - 1] != *value)
         return value;
-    value[size - 1] = '\0';
+    value[--size] = '\0';
+    /* Debian's cron also removes the blanks before the last quote. */
+    while (is_debian && strchr(BLANKS, value[size - 1]))
+        value[--size] = '\0';
     return value + 1;
 }
 
@@ -79,7 +82,7 @@ static bool read_variable(char *text, struct crontab_line *line)
         return false;
     *end = '\0';
     line->variable = text;
-    line->value = trim_value(sign + 1);
+    line->value = trim_value(sign + 1, line->crontab->is_debian);
     line->end =
         (size_t)(line->value - line->crontab->text) + strlen(line->value);
     apply_variable(&line->settings, line->variable, line->value);

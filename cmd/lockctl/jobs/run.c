@@ -147,11 +147,11 @@ static bool set_environment(const struct crontab_line *line, const char *store)
 {
     const char *config = getenv("HOLDFAST_CONFIG");
 
-    return !clearenv() && set("PATH", "/usr/bin:/bin") &&
-           set_variables_of_file("/etc/environment") &&
+    return !clearenv() && set_variables_of_file("/etc/environment") &&
            set_variables_of_file("/etc/default/locale") &&
            set("HOLDFAST_STORE", store) && set("HOLDFAST_CONFIG", config) &&
-           set("SHELL", "/bin/sh") && set("HOME", line->account->home) &&
+           set("PATH", "/usr/bin:/bin") && set("SHELL", "/bin/sh") &&
+           set("HOME", line->account->home) &&
            set_variables(line->crontab,
                          (size_t)(line - line->crontab->lines)) &&
            set("LOGNAME", line->user) && set(HF_BY_HAND_VARIABLE, "1");
