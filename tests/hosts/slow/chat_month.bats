@@ -57,11 +57,9 @@ note() { echo "--- $(date -u +%T) $*" >>"$D/backups/posted"; }
     exits 1 'webdb: silent' web1 'lockctl jobs --check'
     on s1 'curl -s --unix-socket /run/holdfast-arbiter/socket http://a/metrics' | grep 'silent_with_jobs.* 1$'
     note 'cron is started on webdb'
-    # If the sync came before the next run of clean-tmp, that would rightly be overdue.
-    on webdb 'mv /etc/cron.d/holdfast .; systemctl start cron'
-    told 180 '^OVER job shop/prod/pg-backup'
-    on webdb 'mv holdfast /etc/cron.d/; lockctl cron sync'
+    on webdb 'systemctl start cron; lockctl cron sync'
     told 60 '^OVER host webdb'
+    told 180 '^OVER job shop/prod/pg-backup'
 }
 
 @test "all servers are cut off for four minutes" {
