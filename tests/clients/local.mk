@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# The suite "clients" runs the conformance suite of docs/protocol.md, and tests the clients
-# for Go and Python.
+# The suite "clients" runs the conformance suite of docs/protocol.md with the clients for C,
+# Go and Python.
 EXTRA_DIST += tests/clients clients
 if BUILD_ARBITER
 SUITES += clients
-suite_clients = tests/clients/run tests/clients/packages.bats
-SLOW_SUITES += clients_mutants frameworks
+suite_clients = tests/clients/run
+SLOW_SUITES += clients_packages clients_mutants frameworks
+suite_clients_packages = tests/clients/slow/packages.bats
 suite_frameworks = tests/clients/slow/frameworks.bats
 suite_clients_mutants = tests/clients/slow/mutants
 

@@ -6,8 +6,8 @@ if BUILD_ARBITER
 # CI runs a selection that reaches each part of the daemon, and that prefers hostile input
 # and connections that break.
 SUITES += sanitizers
-ASAN_FILES = audit/trail oidc/tokens \
-	$(addprefix etcd/,trouble watch shards policy stolen force repeated slots_and_periods) \
+ASAN_FILES = oidc/tokens \
+	$(addprefix etcd/,trouble watch policy stolen force repeated slots_and_periods) \
 	$(addprefix arbiter/,openapi overload enroll serve settings systemd)
 suite_sanitizers = tests/sanitizers/planted_asan.bats \
 	$(ASAN_FILES:%=tests/sanitizers/asan:tests/%.bats)

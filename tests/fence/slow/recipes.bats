@@ -1,10 +1,10 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Runs the recipes in docs/fencing.md as they are printed, each with the
-# tokens and rules that every fence is tested with. The slow tests are in slow/.
+# tokens and rules that every fence is tested with.
 
-load lib
-load recipe
+load ../lib
+load ../recipe
 
 setup() { recipe_setup; }
 teardown() { recipe_teardown; }
