@@ -9,9 +9,9 @@
  *
  * With --no-outcome a release has no outcome, like that of a client library.
  *
- * With --rate=N, which needs a SOCKET, N grants are due each second. The time
- * for a grant counts from then, so it includes the wait for a free client. The
- * figures of each minute are printed before those of the whole run.
+ * With --rate=N, N grants are due each second. The time for a grant counts from
+ * then, so it includes the wait for a free client. The figures of each minute
+ * are printed before those of the whole run.
  *
  * usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS [--no-outcome|--rate=N]
  */
@@ -130,7 +130,7 @@ static void hear_etcd(void)
     if (hf_grpc_why(grpc)[0])
         errx(1, "%s", hf_grpc_why(grpc));
     if (!call) {
-        (void)poll(&ready, 1, 10);
+        (void)poll(&ready, 1, rate ? 1 : 10);
     } else if (call->end != HF_RPC_OPEN) {
         if (call->end != HF_RPC_ANSWERED || call->status != HF_RPC_OK)
             errx(1, "etcd says: %s", call->why);
@@ -150,8 +150,6 @@ static void hear_arbiter(size_t count)
         struct client *client = &clients[i];
         ssize_t size;
 
-        if (client->is_idle)
-            ask(client);
         if (!sockets[i].revents)
             continue;
         size = read(sockets[i].fd, client->answer, sizeof(client->answer) - 1);
@@ -233,6 +231,9 @@ int main(int argc, char **argv)
             hear_etcd();
         else
             hear_arbiter(count);
+        for (size_t i = 0; rate && i < count; i++)
+            if (clients[i].is_idle)
+                ask(&clients[i]);
     }
     seconds = (double)hf_time_since(sys.steady(&sys), from).ns / 1e9;
     for (size_t at = 0; rate && at + 60 * rate <= wanted; at += 60 * rate)
