@@ -16,6 +16,7 @@ static const char *schedule;
 static uint32_t uid;
 /* The key that each of two hosts lists, "" for none, or NULL if it is dead. */
 static const char *listed[2];
+static bool have_one_name;
 /* What their certificate says, and the revocation of their identity. */
 static struct hf_caller caller;
 static struct hf_revocation revocation;
@@ -55,7 +56,9 @@ static void sync_host(int host)
                                           .jobs = &job,
                                           .job_count = *listed[host] != '\0'}};
 
-    snprintf(sync.in.cron.host, HF_HOST_SIZE, "host%d", host);
+    snprintf(sync.in.cron.host, HF_HOST_SIZE, "host%d",
+             have_one_name ? 0 : host);
+    snprintf(sync.in.cron.machine, HF_KEY_HASH_SIZE, "m%d", host);
     snprintf(job.schedule, sizeof(job.schedule), "%s", schedule);
     snprintf(job.key, sizeof(job.key), "%s", listed[host]);
     call(&sync);
@@ -128,6 +131,7 @@ static void begin(const char *key)
     revocation = (struct hf_revocation){.at_ms = 0};
     schedule = "@yearly";
     uid = 0;
+    have_one_name = false;
     listed[0] = key;
     listed[1] = NULL;
     pass(20);
@@ -242,6 +246,39 @@ static void so_does_a_host_that_cannot_be_revoked(void **state)
     pass(4);
     check(HF_JOB_RETIRED, 0, 0);
     load_close(&load);
+}
+
+static void a_rebuilt_server_replaces_its_old_machine(void **state)
+{
+    (void)state;
+    for (int minutes_dead = 1; minutes_dead < 30; minutes_dead += 20) {
+        begin(OWN_KEY);
+        caller.issued_ms = 0;
+        list_often_and_die();
+        pass(minutes_dead);
+        have_one_name = true;
+        listed[1] = FLEET_KEY;
+        pass(minutes_dead < 15 ? 16 : 2);
+        check(HF_JOB_RETIRED, 1, 0);
+        load_close(&load);
+    }
+}
+
+static void only_the_same_name_and_identity_replace_a_server(void **state)
+{
+    (void)state;
+    for (int is_same_name = 0; is_same_name < 2; is_same_name++) {
+        begin(OWN_KEY);
+        caller.issued_ms = 0;
+        list_often_and_die();
+        have_one_name = is_same_name;
+        if (is_same_name)
+            caller.identity = "cert:web2";
+        listed[1] = FLEET_KEY;
+        pass(17);
+        assert_int_equal(count_silent_with_jobs(), 1);
+        load_close(&load);
+    }
 }
 
 static void a_revoked_host_takes_only_its_own_jobs_with_it(void **state)
@@ -389,6 +426,8 @@ int main(void)
         cmocka_unit_test(a_silent_list_does_not_hide_the_job_of_a_live_host),
         cmocka_unit_test(a_silent_host_without_own_jobs_goes_after_a_day),
         cmocka_unit_test(so_does_a_host_that_cannot_be_revoked),
+        cmocka_unit_test(a_rebuilt_server_replaces_its_old_machine),
+        cmocka_unit_test(only_the_same_name_and_identity_replace_a_server),
         cmocka_unit_test(a_revoked_host_takes_only_its_own_jobs_with_it),
         cmocka_unit_test(a_revocation_also_retires_an_unlisted_job),
         cmocka_unit_test(a_replacement_drops_only_a_machine_that_is_gone),

@@ -231,6 +231,24 @@ static void update_heard(struct hf_cron_index *index, size_t at)
     }
 }
 
+/* A server has no certificate, so only its name shows that it was rebuilt. */
+static void mark_predecessors(struct hf_cron_index *index,
+                              struct hf_crontab *list)
+{
+    for (size_t i = 0; !list->record.issued_ms && i < index->count; i++) {
+        struct hf_crontab *other = index->crontabs[i];
+
+        if (other->record.issued_ms || is_same_host(other, list) ||
+            strcmp(other->record.list.host, list->record.list.host) != 0 ||
+            strcmp(other->record.identity, list->record.identity) != 0)
+            continue;
+        if (other->record.seen_ms < list->record.seen_ms)
+            other->has_successor = true;
+        else
+            list->has_successor = true;
+    }
+}
+
 struct hf_crontab *hf_cron_index_put(struct hf_cron_index *index,
                                      const char *path,
                                      const struct hf_cron_record *record)
@@ -256,6 +274,7 @@ struct hf_crontab *hf_cron_index_put(struct hf_cron_index *index,
             (index->count++ - at) * sizeof(*index->crontabs));
     index->crontabs[at] = crontab;
     update_heard(index, at);
+    mark_predecessors(index, crontab);
     return crontab;
 }
 

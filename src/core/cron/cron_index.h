@@ -57,6 +57,9 @@ struct hf_crontab {
     int64_t heard_ms;          /* the latest seen_ms of its host's lists */
     int64_t returned_ms;       /* and their latest returned_ms */
     const char *own_key; /* its first key below local/IDENTITY/, or NULL */
+    /* It has no certificate, and another machine has since sent a list with its
+     * identity and host name. */
+    bool has_successor;
     size_t count;
     struct hf_crontab_entry lines[];
 };
