@@ -8,6 +8,7 @@ nobase_dist_doc_DATA = \
 	examples/ansible/inventory.yaml \
 	examples/ansible/roles/holdfast/defaults/main.yaml \
 	examples/ansible/roles/holdfast/tasks/host.yaml \
+	examples/ansible/roles/holdfast/tasks/join.yaml \
 	examples/ansible/roles/holdfast/tasks/main.yaml \
 	examples/ansible/roles/holdfast/tasks/server.yaml \
 	examples/ansible/site.yaml \
