@@ -148,8 +148,8 @@ enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
         return hf_error_set(error, trouble->code, "%s%s", shard->label,
                             trouble->text);
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                        "%sthis arbiter cannot reach etcd%s%s; ask another one",
-                        shard->label, trouble->code ? ": " : "",
+                        "%sthis arbiter cannot reach etcd%s%s", shard->label,
+                        trouble->code ? ": " : "",
                         trouble->code ? trouble->text : "");
 }
 
