@@ -702,6 +702,13 @@ void operator_revoke(struct fault *fault)
     (void)call_as_root(fleet_any_server(&fault->random), &request);
     checker_disturbance();
     hf_request_clear(&request);
+    /* The guide then has the operator look for the host's join token. */
+    request = (struct hf_request){.kind = HF_REQUEST_HOST_LIST};
+    (void)call_as_root(fleet_any_server(&fault->random), &request);
+    hf_request_clear(&request);
+    request = (struct hf_request){.kind = HF_REQUEST_JOIN_TOKEN_LIST};
+    (void)call_as_root(fleet_any_server(&fault->random), &request);
+    hf_request_clear(&request);
 }
 
 /* ---- freezes and forced releases ----------------------------------------- */
