@@ -194,13 +194,13 @@ static void a_job_that_flaps_is_told_once_an_hour(void **state)
     struct world *world = *state;
 
     assert_int_equal(flap_for_an_hour(world), 3);
-    assert_non_null(strstr(world->last, "told in an hour"));
+    assert_non_null(strstr(world->last, "keeps changing"));
     for (int hour = 0; hour < 10; hour++)
         assert_int_equal(flap_for_an_hour(world), 1);
     assert_told(world, 2 * HOUR, "already over");
     world->findings[SOURCE_JOBS] = 1;
     assert_told(world, 26, "PROBLEM n0");
-    assert_null(strstr(world->last, "told in an hour"));
+    assert_null(strstr(world->last, "keeps changing"));
 }
 
 static void
@@ -213,6 +213,21 @@ a_problem_that_lasts_is_told_although_its_job_has_flapped(void **state)
         assert_told(world, MINUTE, "WAS A PROBLEM n0");
     world->recovery_id = 0;
     assert_told(world, 11 * MINUTE, "\nPROBLEM n0");
+    assert_quiet(world, 3 * HOUR);
+}
+
+static void so_is_a_recovery_that_lasts(void **state)
+{
+    struct world *world = *state;
+
+    for (int change = 0; change < 3; change++) {
+        world->findings[SOURCE_JOBS] = change != 1;
+        assert_told(world, MINUTE, change != 1 ? "PROBLEM n0" : "OVER n0");
+    }
+    assert_quiet(world, 15 * MINUTE);
+    world->findings[SOURCE_JOBS] = 0;
+    assert_quiet(world, 9 * MINUTE);
+    assert_told(world, 2 * MINUTE, "OVER n0");
     assert_quiet(world, 3 * HOUR);
 }
 
@@ -411,6 +426,7 @@ int main(void)
         IN_WORLD(jobs_that_fail_together_are_grouped),
         IN_WORLD(a_job_that_flaps_is_told_once_an_hour),
         IN_WORLD(a_problem_that_lasts_is_told_although_its_job_has_flapped),
+        IN_WORLD(so_is_a_recovery_that_lasts),
         IN_WORLD(restarts_and_pauses_are_no_news),
         IN_WORLD(a_check_does_not_fail_while_it_has_no_result),
         IN_WORLD(nothing_is_lost_while_the_chat_is_down),

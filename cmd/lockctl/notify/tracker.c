@@ -21,7 +21,7 @@ enum {
     /* A check must fail for this long, so that a restart is not told. */
     CHECK_WAIT_MS = 60 * 1000,
     FLAP_MS = 3600 * 1000,
-    /* A problem that has been open for this long no longer flaps. */
+    /* A problem or a recovery that has lasted this long no longer flaps. */
     LASTING_MS = 10 * 60 * 1000,
     /* A subject flaps once so many messages have told a new problem of it, each
      * within FLAP_MS of the previous one. A repair of the servers often fails a
@@ -43,7 +43,7 @@ struct tracked {
     int64_t recovery_id;
     uint64_t seen_round;
     int64_t seen_ms;
-    int64_t began_ms;
+    int64_t began_ms; /* when the problem, or the recovery from it, began */
 
     unsigned int unsent; /* problems that have begun since the last message */
     bool is_sent_open;
@@ -171,10 +171,10 @@ static unsigned int flap_count(const struct tracked *entry)
     return entry->source == SOURCE_JOBS ? JOB_FLAP_COUNT : OTHER_FLAP_COUNT;
 }
 
-/* "Over" must not remain the last word about a problem that lasts. */
+/* The last message about a subject must not stay untrue for long. */
 static bool is_muted(const struct tracker *tracker, const struct tracked *entry)
 {
-    if (entry->phase == OPEN && !entry->is_sent_open &&
+    if ((entry->phase == OPEN) != entry->is_sent_open &&
         tracker->now_ms - entry->began_ms >= LASTING_MS)
         return false;
     return entry->told_count >= flap_count(entry) &&
@@ -209,8 +209,10 @@ bool tracker_needs(const struct tracker *tracker, enum notify_source source)
 }
 
 /* The poster tells of an outage that is over, so its servers need not. */
-static void close_entry(struct tracked *entry)
+static void close_entry(const struct tracker *tracker, struct tracked *entry)
 {
+    if (entry->phase != CLOSED)
+        entry->began_ms = tracker->now_ms;
     entry->phase = CLOSED;
     if (entry->source == SOURCE_SERVICE)
         entry->unsent = 0;
@@ -235,9 +237,10 @@ static void see_recovery(struct tracker *tracker, struct tracked *entry,
     if (entry->phase == CLOSED && entry->recovery_id != finding->recovery_id) {
         count_problem(tracker, entry);
         copy_finding(tracker, entry, finding);
+        entry->began_ms = tracker->now_ms;
     }
     entry->recovery_id = finding->recovery_id;
-    entry->phase = CLOSED;
+    close_entry(tracker, entry);
 }
 
 static void see_problem(struct tracker *tracker, struct tracked *entry,
@@ -299,7 +302,7 @@ void tracker_observe_healthy(struct tracker *tracker,
     struct tracked *entry = find(tracker, finding);
 
     if (entry && tracker_needs(tracker, finding->source))
-        close_entry(entry);
+        close_entry(tracker, entry);
 }
 
 void tracker_complete(struct tracker *tracker, enum notify_source source)
@@ -309,7 +312,7 @@ void tracker_complete(struct tracker *tracker, enum notify_source source)
 
         if (entry->source == source && entry->seen_round != tracker->round &&
             tracker_needs(tracker, source))
-            close_entry(entry);
+            close_entry(tracker, entry);
     }
 }
 
@@ -354,8 +357,8 @@ static struct phrase remark_on(const struct tracked *entry)
         remark = phrase_of("It has begun %u times since its last message.",
                            entry->unsent);
     if (entry->unsent && entry->told_count + 1 >= flap_count(entry))
-        remark = phrase_of("%s%sIt keeps changing, so its next change is told "
-                           "in an hour.",
+        remark = phrase_of("%s%sIt keeps changing, so for an hour only changes "
+                           "that last ten minutes are told.",
                            remark.text, remark.text[0] ? " " : "");
     return remark;
 }
