@@ -18,6 +18,8 @@ teardown() {
     lockrun_teardown
 }
 
+reads_single_keys() { stty -F "$(in_tmux display -p '#{pane_tty}')" | grep -e -icanon; }
+
 # pages COMMAND...: run this pager on a clear screen, and save what it shows after each key
 # in $D/seen.N.
 pages() {
@@ -31,12 +33,15 @@ pages() {
     # Suspend the pager with ^Z, and continue it with fg.
     types C-z
     shows Stopped
-    types 'fg' Enter
-    shows '-More-'
-    types q
-    types "PS1='ready$ '" Enter
     shows 'ready$'
+    types "touch $D/resumed; fg && stty -a >$D/stty.3; echo status=\$?" Enter
+    # The pager may discard what is typed before it has set up the terminal again.
+    within 15 rm "$D/resumed"
+    within 15 reads_single_keys
+    types q
+    shows status=0
     cmp "$D/stty.1" "$D/stty.2"
+    cmp "$D/stty.1" "$D/stty.3"
 }
 
 @test "a pager works, with ^Z and fg, and leaves the terminal unchanged" {
