@@ -48,23 +48,6 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11 [
     [ "$before" = "$(state)" ]
 }
 
-@test "in check mode the role changes nothing, and reports a host that is not enrolled" {
-    on web1 'mv /etc/holdfast /etc/before'
-    playbook --check
-    [ "$(grep -c '^s. .*changed=0 .*failed=0' "$D/played")" = 3 ]
-    grep '^web1 .*changed=1 .*failed=0' "$D/played"
-    on web1 'test ! -e /etc/holdfast'
-}
-
-@test "the role enrolls a host while the first servers are unreachable, or says why it cannot" {
-    printf '%s\n' '[holdfast_servers]' gone '[holdfast_hosts]' web1 >"$D/inventory"
-    inventory=$D/inventory run playbook --limit=web1
-    [[ $status != 0 && $output == *'Say why no server works'*unreachable* ]]
-    sed -i 's/^gone$/gone\nnew\ns2/' "$D/inventory"
-    inventory=$D/inventory playbook --limit=web1 -e holdfast_replace=true
-    on web1 'lockrun --key=jobs/again -- true'
-}
-
 @test "cron has run the line of the new host" {
     within 120 on new 'test -s ran'
     within 60 on s1 'lockctl history | grep cert:web-'

@@ -167,9 +167,20 @@ END
     on web3 'lockrun --key=jobs/late -- true'
 }
 
-@test "a reinstalled host comes back through Ansible" {
+@test "in check mode the role changes nothing, and reports a host that is not enrolled" {
     on web3 'mv /etc/holdfast /etc/before'
     printf '%s\n' '[holdfast_servers]' n1 '[holdfast_hosts]' web3 >"$D/inventory"
+    inventory=$D/inventory playbook --check
+    grep '^n1 .*changed=0 .*failed=0' "$D/played"
+    grep '^web3 .*changed=1 .*failed=0' "$D/played"
+    on web3 'test ! -e /etc/holdfast'
+}
+
+@test "a reinstalled host comes back through Ansible, by any server that works" {
+    printf '%s\n' '[holdfast_hosts]' web3 '[holdfast_servers]' gone >"$D/inventory"
+    inventory=$D/inventory run playbook --limit=web3 -e holdfast_replace=true
+    [[ $status != 0 && $output == *'Say why no server works'*unreachable* ]]
+    printf '%s\n' web2 n1 >>"$D/inventory"
     inventory=$D/inventory playbook --limit=web3 -e holdfast_replace=true
     on web3 'lockrun --key=jobs/late -- true'
     within 30 exits 77 revoked web3 'HOLDFAST_CONFIG=/etc/before/holdfast.yaml lockctl ls'

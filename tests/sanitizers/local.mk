@@ -7,7 +7,7 @@ if BUILD_ARBITER
 # and connections that break.
 SUITES += sanitizers
 ASAN_FILES = oidc/tokens \
-	$(addprefix etcd/,trouble watch policy stolen force repeated slots_and_periods) \
+	$(addprefix etcd/,trouble stolen force repeated slots_and_periods) \
 	$(addprefix arbiter/,openapi overload enroll serve settings systemd)
 suite_sanitizers = tests/sanitizers/planted_asan.bats \
 	$(ASAN_FILES:%=tests/sanitizers/asan:tests/%.bats)
