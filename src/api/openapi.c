@@ -442,6 +442,7 @@ static void add_problems(struct hf_json *json, enum hf_request_kind kind)
                 "The class, or what is to be changed, is unknown.");
     if (row->sender == HF_SENDER_OWNER)
         add_problem(json, "410", "The session has ended, or is revoked.");
+    add_problem(json, "413", "The body is too large.");
     if (kind == HF_REQUEST_ACQUIRE)
         add_problem(json, "421", "The session is in another cluster.");
     if (row->effect == HF_EFFECT_WRITES) {
