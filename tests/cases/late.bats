@@ -10,9 +10,12 @@ teardown() { lockrun_teardown; }
 @test "a waiter that was stopped beyond its lease does not run alongside the next one" {
     holds a t/n/k
     holder=$started
-    begins --ttl 5s -w 60 -- sh -c 'mkdir inside && echo "w $LOCK_TOKEN" >>order && rmdir inside'
+    begins --verbose --ttl 5s -w 60 -- \
+        sh -c 'mkdir inside && echo "w $LOCK_TOKEN" >>order && rmdir inside'
     waiter=$started
     within 10 says '"waiting":1,' lockctl show t/n/k --json
+    # An arbiter shows the waiter before lockrun has learned that it has a place.
+    within 10 grep -q 'held by' err
     kill -STOP "$waiter"
     # The key goes to the stopped waiter, which does not continue in time.
     ends a "$holder"

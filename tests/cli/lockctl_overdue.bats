@@ -171,7 +171,8 @@ is_silent() {
     lockrun --key k --skip --expect-every 1s -- true
     ends a "$started"
     is_embedded || { kill_arbiter; through_arbiter; }
-    within 30 reports "k: overdue*never started since*; last run: *(pid $started)"
+    # No job becomes overdue in an arbiter's first two minutes.
+    within 150 reports "k: overdue*never started since*; last run: *(pid $started)"
 }
 
 @test "--since takes the same times in lockctl and lockaudit" {

@@ -60,8 +60,17 @@ no_cgroup_is_left() {
     done
 }
 
+# An arbiter admits only root and the group holdfast, unless the class allows more.
+admit_nobody() {
+    is_embedded || grep -qs ^allow: "$HOLDFAST_CLASSES/default.yaml" || {
+        echo 'allow: [unix:*]' >>"$HOLDFAST_CLASSES/default.yaml"
+        reload_classes
+    }
+}
+
 # Run a command as a user who is not root and cannot create a cgroup.
 as_nobody() {
+    admit_nobody
     setpriv --reuid 65534 --regid 65534 --clear-groups "$@"
 }
 
@@ -73,6 +82,7 @@ with_and_without() {
     [ "$(id -u)" = 0 ] || return 0
     rm -rf store/* up* stop* termed job err beat
     is_embedded || { kill_arbiter && rm -r arbiter && through_arbiter; }
+    admit_nobody
     chown 65534:65534 . store
     command -v setpriv >/dev/null || skip 'no setpriv here'
     WAY=user AS='setpriv --reuid 65534 --regid 65534 --clear-groups' "$@"

@@ -302,6 +302,7 @@ END
 with_hidepid() {
     [ "$(id -u)" = 0 ] || skip 'only root can hide processes'
     unshare -m mount -t proc -o hidepid=2 proc /proc || skip 'no /proc with hidepid here'
+    admit_nobody
     cat >hiding.py <<'END'
 import ctypes, os
 PR_SET_DUMPABLE = 4
