@@ -78,15 +78,16 @@ static bool has_expired(const struct hf_core *core,
 {
     const struct hf_cron_record *record = &list->record;
     bool is_absent = is_long_ago(core, list->changed_at);
+    bool is_gone = is_absent || record->silent_ms;
     struct hf_revocation revocation;
 
     /* A replacement may be the same machine, which then goes on with its lists.
      */
     if (record->issued_ms &&
         is_revoked(core, record->identity, record->issued_ms, &revocation))
-        return !revocation.is_replacement || is_absent || record->silent_ms;
+        return !revocation.is_replacement || is_gone;
     if (record->is_ephemeral || list->has_successor)
-        return is_absent || record->silent_ms;
+        return is_gone;
     return is_absent && record->silent_ms &&
            record->silent_ms + SILENT_LIST_KEPT_MS <= now_ms(core) &&
            !(record->issued_ms &&
