@@ -194,7 +194,7 @@ static void a_job_that_flaps_is_told_once_an_hour(void **state)
     struct world *world = *state;
 
     assert_int_equal(flap_for_an_hour(world), 3);
-    assert_non_null(strstr(world->last, "keeps changing"));
+    assert_non_null(strstr(world->last, "only changes that last ten minutes"));
     for (int hour = 0; hour < 10; hour++)
         assert_int_equal(flap_for_an_hour(world), 1);
     assert_told(world, 2 * HOUR, "already over");
