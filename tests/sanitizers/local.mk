@@ -3,8 +3,7 @@
 # sanitizers.
 EXTRA_DIST += tests/sanitizers
 if BUILD_ARBITER
-# CI runs a selection that reaches each part of the daemon, and that prefers hostile input
-# and connections that break.
+# CI runs a selection that prefers hostile input and connections that break.
 SUITES += sanitizers
 ASAN_FILES = oidc/tokens \
 	$(addprefix etcd/,trouble stolen force repeated slots_and_periods) \
