@@ -24,6 +24,14 @@ declare -gA ip=([s1]=192.0.2.1 [web1]=192.0.2.11)
         systemctl is-active holdfast-notify'
 }
 
+@test "a backup that fails leaves the arbiter running, and the older backup whole" {
+    on s1 'ln -s /dev/full /var/backups/holdfast.new'
+    run guide 'A small site' 2
+    [[ $status != 0 && $output == *'No space left'* ]]
+    on s1 'systemctl is-active holdfast-arbiter; cmp /var/backups/holdfast.tar.gz /mnt/backup/holdfast.tar.gz'
+    within 60 job_lives
+}
+
 @test "a new machine serves the host from that backup, after a grace period and with higher tokens" {
     local before=$(on web1 'lockrun --key=jobs/hello -- printenv LOCK_TOKEN')
     power_off s1
