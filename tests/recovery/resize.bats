@@ -167,10 +167,11 @@ END
     on web3 'lockrun --key=jobs/late -- true'
 }
 
-@test "in check mode the role changes nothing, and reports a host that is not enrolled" {
+@test "in check mode the role changes nothing, and reports whom it would enroll or remove" {
     on web3 'mv /etc/holdfast /etc/before'
     printf '%s\n' '[holdfast_servers]' n1 '[holdfast_hosts]' web3 >"$D/inventory"
-    inventory=$D/inventory playbook --check
+    inventory=$D/inventory playbook --check -e '{holdfast_removed_servers: [n2]}'
+    grep 'n2 would be removed' "$D/played"
     grep '^n1 .*changed=0 .*failed=0' "$D/played"
     grep '^web3 .*changed=1 .*failed=0' "$D/played"
     on web3 'test ! -e /etc/holdfast'

@@ -42,6 +42,12 @@
   when: not holdfast_authority.stat.exists and ansible_check_mode
   changed_when: true
 
+- name: Report the servers that would be removed
+  ansible.builtin.debug:
+    msg: "{{ item }} would be removed from the cluster, if it is still a member."
+  loop: "{{ holdfast_removed_servers }}"
+  when: inventory_hostname == holdfast_source and ansible_check_mode
+
 - name: Remove and join servers
   ansible.builtin.import_tasks: join.yaml
   when: not ansible_check_mode
