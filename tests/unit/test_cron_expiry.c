@@ -259,6 +259,9 @@ static void a_rebuilt_server_replaces_its_old_machine(void **state)
         have_one_name = true;
         listed[1] = FLEET_KEY;
         pass(minutes_dead < 15 ? 16 : 2);
+        /* It may also be another server of that name, so it is told first. */
+        assert_int_equal(count_silent_with_jobs(), 1);
+        pass(16);
         check(HF_JOB_RETIRED, 1, 0);
         load_close(&load);
     }

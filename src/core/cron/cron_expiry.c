@@ -86,8 +86,11 @@ static bool has_expired(const struct hf_core *core,
     if (record->issued_ms &&
         is_revoked(core, record->identity, record->issued_ms, &revocation))
         return !revocation.is_replacement || is_gone;
-    if (record->is_ephemeral || list->has_successor)
+    if (record->is_ephemeral)
         return is_gone;
+    /* Two servers may have one name, so this one is first shown as silent. */
+    if (list->has_successor)
+        return is_absent && record->silent_ms;
     return is_absent && record->silent_ms &&
            record->silent_ms + SILENT_LIST_KEPT_MS <= now_ms(core) &&
            !(record->issued_ms &&
