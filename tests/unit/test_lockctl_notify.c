@@ -194,7 +194,7 @@ static void a_job_that_flaps_is_told_once_an_hour(void **state)
     struct world *world = *state;
 
     assert_int_equal(flap_for_an_hour(world), 3);
-    assert_non_null(strstr(world->last, "only changes that last ten minutes"));
+    assert_non_null(strstr(world->last, "up to an hour late"));
     for (int hour = 0; hour < 10; hour++)
         assert_int_equal(flap_for_an_hour(world), 1);
     assert_told(world, 2 * HOUR, "already over");
@@ -229,6 +229,18 @@ static void so_is_a_recovery_that_lasts(void **state)
     assert_quiet(world, 9 * MINUTE);
     assert_told(world, 2 * MINUTE, "OVER n0");
     assert_quiet(world, 3 * HOUR);
+}
+
+static void a_job_whose_changes_all_last_still_flaps(void **state)
+{
+    struct world *world = *state;
+    int messages = 0;
+
+    for (int run = 0; run < 96; run++) {
+        world->findings[SOURCE_JOBS] = run % 2 == 0;
+        messages += pass(world, 15 * MINUTE);
+    }
+    assert_in_range(messages, 24, 30);
 }
 
 static void restarts_and_pauses_are_no_news(void **state)
@@ -427,6 +439,7 @@ int main(void)
         IN_WORLD(a_job_that_flaps_is_told_once_an_hour),
         IN_WORLD(a_problem_that_lasts_is_told_although_its_job_has_flapped),
         IN_WORLD(so_is_a_recovery_that_lasts),
+        IN_WORLD(a_job_whose_changes_all_last_still_flaps),
         IN_WORLD(restarts_and_pauses_are_no_news),
         IN_WORLD(a_check_does_not_fail_while_it_has_no_result),
         IN_WORLD(nothing_is_lost_while_the_chat_is_down),

@@ -171,11 +171,16 @@ static unsigned int flap_count(const struct tracked *entry)
     return entry->source == SOURCE_JOBS ? JOB_FLAP_COUNT : OTHER_FLAP_COUNT;
 }
 
-/* The last message about a subject must not stay untrue for long. */
+/* The last message about a subject must not stay untrue for long. But after one
+ * recovery that did not hold, the next ones wait: else a job that fails on
+ * every other run, each 15 minutes, would have every change told. */
 static bool is_muted(const struct tracker *tracker, const struct tracked *entry)
 {
-    if ((entry->phase == OPEN) != entry->is_sent_open &&
-        tracker->now_ms - entry->began_ms >= LASTING_MS)
+    bool is_open = entry->phase == OPEN;
+
+    if (is_open != entry->is_sent_open &&
+        tracker->now_ms - entry->began_ms >= LASTING_MS &&
+        (is_open || entry->told_count <= flap_count(entry)))
         return false;
     return entry->told_count >= flap_count(entry) &&
            tracker->now_ms - entry->sent_ms < FLAP_MS;
@@ -357,8 +362,8 @@ static struct phrase remark_on(const struct tracked *entry)
         remark = phrase_of("It has begun %u times since its last message.",
                            entry->unsent);
     if (entry->unsent && entry->told_count + 1 >= flap_count(entry))
-        remark = phrase_of("%s%sIt keeps changing, so for an hour only changes "
-                           "that last ten minutes are told.",
+        remark = phrase_of("%s%sIt keeps changing, so its next change may be "
+                           "told up to an hour late.",
                            remark.text, remark.text[0] ? " " : "");
     return remark;
 }
