@@ -58,7 +58,8 @@ static enum hf_err copy_name(const void *text, int size, char **to)
     *to = malloc((size_t)size + 1);
     if (!*to)
         return HF_ERR_NOMEM;
-    memcpy(*to, bytes, (size_t)size);
+    if (size > 0) /* OpenSSL gives NULL for an empty name */
+        memcpy(*to, bytes, (size_t)size);
     (*to)[size] = '\0';
     return HF_ERR_OK;
 }
