@@ -88,11 +88,12 @@ static bool has_expired(const struct hf_core *core,
         return !revocation.is_replacement || is_gone;
     if (record->is_ephemeral)
         return is_gone;
-    /* Two servers may have one name, so this one is first shown as silent. */
+    if (!is_absent || !record->silent_ms)
+        return false;
+    /* Two servers may have one name, so this one was first shown as silent. */
     if (list->has_successor)
-        return is_absent && record->silent_ms;
-    return is_absent && record->silent_ms &&
-           record->silent_ms + SILENT_LIST_KEPT_MS <= now_ms(core) &&
+        return true;
+    return record->silent_ms + SILENT_LIST_KEPT_MS <= now_ms(core) &&
            !(record->issued_ms &&
              hf_cron_index_has_own_jobs(&core->jobs.cron, list));
 }
