@@ -9,6 +9,7 @@ from collections import Counter
 CMOCKA = re.compile(r"\[  (PASSED|FAILED|SKIPPED) +\] (?:.*: )?(\d+) test")
 TOTALS = re.compile(r"(?:[A-Za-z]+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
 SKIP = re.compile(r"ok .*# skip|\[  SKIPPED \] \D|SKIP")
+SKIP_REASON = re.compile(r"(?:ok .*# skip|SKIP:) (.+)")
 FAILURE = re.compile(r"not ok | *FAIL|\[  FAILED  \] \D|tests/run: "
                      r"|# .*(in test file|from function) |# [A-Za-z]*Error")
 
@@ -75,6 +76,7 @@ class Report:
         self._counts = {suite: Counter() for suite in self._left}
         self._cpu = Counter()
         self._failures = []
+        self._skip_reasons = Counter()
         logs.mkdir(parents=True, exist_ok=True)
         self._times = open(logs / "times", "w", buffering=1)
         self._times.write("# item, and in seconds: wall time, CPU time, start\n")
@@ -91,6 +93,7 @@ class Report:
         lines = log.read_text(errors="replace").splitlines()
         counts = count(item, status, lines)
         skips = list(dict.fromkeys(filter(SKIP.match, lines)))
+        self._skip_reasons.update(found[1] for found in map(SKIP_REASON.match, skips) if found)
         reasons = list(dict.fromkeys(filter(FAILURE.match, lines)))
         if os.environ.get("CI") == "true" and counts["skipped"]:
             counts["failed"] += counts.pop("skipped")
@@ -119,10 +122,15 @@ class Report:
 
     def conclude(self, passed_before):
         """Prints the totals, and returns whether no test has failed."""
+        total = sum(self._counts.values(), Counter(passed=passed_before))
+        if total["skipped"]:
+            print("Why tests were skipped (tests/run -v names each test):")
+            self._skip_reasons["no reason is given"] = total["skipped"] - self._skip_reasons.total()
+            for reason, times in (+self._skip_reasons).most_common():
+                print(f"{times:5} {reason}")
         # Name the failed tests again, for those who see only the last lines.
         for line in self._failures:
             print(line)
-        total = sum(self._counts.values(), Counter(passed=passed_before))
         print(f"{time.monotonic() - self._began:.0f} s, with {self._cpu.total():.0f} s of CPU time")
         print(describe(total))
         return not total["failed"]
