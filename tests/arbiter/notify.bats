@@ -271,6 +271,17 @@ has_logged() { ask GET "/v1/notify-log/$LOCK" | grep -F -- "$1"; }
     told '^PROBLEM crontab of web7: 3 problems'
 }
 
+@test "two machines of one name each have their refused line told" {
+    notifier_start
+    for machine in 1 2; do
+        answers 204 PUT /v1/crontabs "{\"host\":\"web7\",\"machine\":\"m$machine\",\"uid\":0,
+            \"parts\":1,\"zone\":\"0+0\",\"problem\":\"line $machine\"}"
+    done
+    told '^PROBLEM crontab of web7: line 1'
+    told '^PROBLEM crontab of web7: line 2'
+    [ "$(grep -c '^PROBLEM crontab of web7' posted)" = 2 ]
+}
+
 @test "other users get neither the address nor the lock" {
     [ "$UID" = 0 ] || skip 'not root'
     set_class default 'allow: [unix:*]'

@@ -243,6 +243,7 @@ static void see_host(struct poller *poller, const struct hf_cron_host *host)
         .text = host->is_silent ? silence.text : host->problem,
         .is_new_if_text_changes = !host->is_silent,
         .command = "lockctl doctor # on that host",
+        .key = host->id,
     };
 
     (void)tracker_observe(poller->tracker, &finding);
