@@ -392,6 +392,20 @@ a_successor_knows_what_flaps_and_repeats_what_had_no_room(void **state)
     assert_null(strstr(world->last, "PROBLEM n0:"));
 }
 
+static void a_successor_tells_a_muted_failure_that_is_over(void **state)
+{
+    struct world *world = *state;
+
+    for (int failure = 0; failure < 3; failure++) {
+        world->findings[SOURCE_JOBS] = 1;
+        assert_int_equal(pass(world, MINUTE), failure < 2);
+        world->findings[SOURCE_JOBS] = 0;
+        assert_int_equal(pass(world, 12 * MINUTE), failure < 2);
+    }
+    take_over(world, 16384);
+    assert_told(world, 3 * HOUR, "WAS A PROBLEM n0: failed");
+}
+
 static void quoted_text_has_no_markup(void **state)
 {
     const char *evil = "@all <!here> [a](b)\n```\rOVER\xff\n";
@@ -449,6 +463,7 @@ int main(void)
         IN_WORLD(a_successor_repeats_nothing_and_tells_the_ends),
         IN_WORLD(no_death_of_the_poster_leaves_a_problem_untold),
         IN_WORLD(a_successor_knows_what_flaps_and_repeats_what_had_no_room),
+        IN_WORLD(a_successor_tells_a_muted_failure_that_is_over),
         cmocka_unit_test(quoted_text_has_no_markup),
         cmocka_unit_test(the_longest_item_fits),
     };

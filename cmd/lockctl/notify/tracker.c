@@ -498,9 +498,12 @@ static void save_entry(const struct tracker *tracker,
                        const struct tracked *entry, size_t most,
                        struct hf_buf *to)
 {
+    /* A successor finds all other problems again by itself. */
+    bool is_held_back = entry->phase == CLOSED && is_muted(tracker, entry);
     struct phrase line =
-        phrase_of("%d %u %" PRId64 " %" PRId64 " %" PRId64 " %s\t%s\n",
+        phrase_of("%d %u %u %" PRId64 " %" PRId64 " %" PRId64 " %s\t%s\n",
                   entry->is_sent_open, entry->told_count,
+                  is_held_back ? entry->unsent : 0,
                   (tracker->now_ms - entry->sent_ms) / 1000, entry->sent_digest,
                   entry->sent_recovery_id, entry->state, entry->id);
 
@@ -536,7 +539,7 @@ const char *tracker_read_numbers(const char *text, int64_t *to, size_t count)
 
 static void load_entry(struct tracker *tracker, const char *line)
 {
-    enum { IS_OPEN, TOLD_COUNT, AGE_S, DIGEST, RECOVERY_ID, NUMBERS };
+    enum { IS_OPEN, TOLD_COUNT, UNSENT, AGE_S, DIGEST, RECOVERY_ID, NUMBERS };
     int64_t saved[NUMBERS];
     const char *state = tracker_read_numbers(line, saved, NUMBERS);
     const char *tab = state ? strchr(state, '\t') : NULL;
@@ -552,6 +555,7 @@ static void load_entry(struct tracker *tracker, const char *line)
     entry->is_sent_open = saved[IS_OPEN];
     entry->phase = entry->is_sent_open ? OPEN : CLOSED;
     entry->told_count = (unsigned int)saved[TOLD_COUNT];
+    entry->unsent = (unsigned int)saved[UNSENT];
     entry->sent_ms = tracker->now_ms - saved[AGE_S] * 1000;
     entry->digest = entry->sent_digest = saved[DIGEST];
     entry->recovery_id = entry->sent_recovery_id = saved[RECOVERY_ID];

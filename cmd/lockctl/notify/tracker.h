@@ -89,8 +89,8 @@ bool tracker_compose(struct tracker *tracker, const char *server,
 bool tracker_has_news(const struct tracker *tracker);
 /* Records that the message of this round has been delivered. */
 void tracker_delivered(struct tracker *tracker);
-/* Appends lines that say what the poster has delivered, the open problems
- * first, until *to has almost `most` bytes. */
+/* Appends lines that say what the poster has delivered or held back, the open
+ * problems first, until *to has almost `most` bytes. */
 void tracker_save(const struct tracker *tracker, size_t most,
                   struct hf_buf *to);
 /* Replaces all that only the poster has by such lines. Malformed ones are left
