@@ -284,6 +284,28 @@ static void only_the_same_name_and_identity_replace_a_server(void **state)
     }
 }
 
+static void a_namesake_takes_no_job_from_a_server_that_is_heard(void **state)
+{
+    (void)state;
+    begin(OWN_KEY);
+    caller.issued_ms = 0;
+    have_one_name = true;
+    pass(1);
+    /* The first server now sends only the list of another user. */
+    listed[0] = FLEET_KEY;
+    schedule = "* * * * *";
+    for (int minute = 0; minute < 40; minute++) {
+        uid = 1000;
+        listed[1] = NULL;
+        pass(1);
+        uid = 0;
+        listed[1] = FLEET_KEY;
+        sync_host(1);
+    }
+    check(HF_JOB_NEW, 2, 0);
+    load_close(&load);
+}
+
 static void a_revoked_host_takes_only_its_own_jobs_with_it(void **state)
 {
     (void)state;
@@ -431,6 +453,7 @@ int main(void)
         cmocka_unit_test(so_does_a_host_that_cannot_be_revoked),
         cmocka_unit_test(a_rebuilt_server_replaces_its_old_machine),
         cmocka_unit_test(only_the_same_name_and_identity_replace_a_server),
+        cmocka_unit_test(a_namesake_takes_no_job_from_a_server_that_is_heard),
         cmocka_unit_test(a_revoked_host_takes_only_its_own_jobs_with_it),
         cmocka_unit_test(a_revocation_also_retires_an_unlisted_job),
         cmocka_unit_test(a_replacement_drops_only_a_machine_that_is_gone),

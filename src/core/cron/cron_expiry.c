@@ -91,7 +91,7 @@ static bool has_expired(const struct hf_core *core,
     if (!is_absent || !record->silent_ms)
         return false;
     /* Two servers may have one name, so this one was first shown as silent. */
-    if (list->has_successor)
+    if (list->has_successor && list->heard_ms < record->silent_ms)
         return true;
     return record->silent_ms + SILENT_LIST_KEPT_MS <= now_ms(core) &&
            !(record->issued_ms &&
