@@ -6,10 +6,8 @@
 set -eu -o pipefail
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-fleet.XXXXXX")
-pids=()
 finish() {
-    local pid
-    for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null || :; done
+    jobs -pr | xargs -r kill 2>/dev/null || :
     wait 2>/dev/null || :
     rm -rf "$work"
 }
@@ -56,7 +54,6 @@ hosts=(alpha beta gamma)
 mkdir classes
 echo 'keep_output: true' >classes/batch.yaml
 arbiter "${settings[@]}" --classes=classes 2>log &
-pids+=($!)
 for ((i = 0; i < 100; i++)); do
     ! grep -q ready log || break
     sleep 0.1
@@ -101,7 +98,6 @@ line='true # job: backup' options="$options --expect-every=1s" start_line gamma
 printf 'store: unix:%s\nnotify_command: cat >message && mv message chat\n' "$work/socket" >server.yaml
 HOLDFAST_CONFIG=$work/server.yaml lockctl notify 2>>log &
 notifier=$!
-pids+=("$notifier")
 say 'The server collects problems for ten seconds, and then posts this to your chat:'
 for ((i = 0; i < 600; i++)); do
     [ ! -e chat ] || break
@@ -126,7 +122,6 @@ show <service.alpha
 echo "  beta  \$ $line"
 (on beta $line) >service.beta 2>&1 &
 beta=$!
-pids+=("$beta")
 sleep 1
 
 say 'alpha loses its power. Nobody can release the lock, so its lease has to run out (5 s).'
