@@ -3,6 +3,7 @@
 # by their pid. Sourced: `load arbiter`, or from elsewhere `load ../arbiter/arbiter`.
 . "$HF_SRC/tests/lib/class.bash"
 . "$HF_SRC/tests/lib/port.bash"
+. "$HF_SRC/tests/lib/process.bash"
 . "$HF_SRC/tests/lib/period.bash"
 . "$HF_SRC/tests/lib/wait.bash"
 
@@ -18,13 +19,7 @@ arbiter_setup() {
 }
 
 arbiter_teardown() {
-    local pid
-    for pid in "${pids[@]}"; do
-        kill -CONT "$pid" && kill -TERM "$pid"
-    done 2>/dev/null
-    for pid in "${pids[@]}"; do
-        within 15 gone "$pid" || kill -9 "$pid"
-    done 2>/dev/null
+    end_own "${pids[@]}"
     [ -z "$D" ] || rm -rf "$D"
 }
 

@@ -18,7 +18,7 @@ force_setup() {
 
 force_teardown() {
     touch "$D/may-stop"
-    [ -z "$job" ] || gone "$job" || { kill "$job"; within 20 gone "$job"; } || :
+    end_own $job
     [ ! -S "$D/tmux" ] || tmux -S "$D/tmux" kill-server
 }
 

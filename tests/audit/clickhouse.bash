@@ -46,6 +46,6 @@ END
 }
 
 house_kill() {
-    [ -z "${house_pid-}" ] || { kill -9 "$house_pid"; wait "$house_pid"; } 2>/dev/null || :
+    kill_servers ${house_pid-}
     house_pid=
 }

@@ -13,8 +13,7 @@ setup() {
 }
 teardown() {
     cd /
-    local pid
-    for pid in "${pids[@]}"; do kill -9 "$pid" 2>/dev/null || :; done
+    signal_own KILL "${pids[@]}"
     [ -z "${D-}" ] || umount -l "$D/small" 2>/dev/null || :
     pids=()
     lockrun_teardown

@@ -2,6 +2,7 @@
 # Shared by the tests of lockctl: a new store for each test, jobs that hold keys until
 # the test ends them, and functions that wait for a condition. Sourced.
 . "${BASH_SOURCE[0]%/*}/../lib/class.bash"
+. "${BASH_SOURCE[0]%/*}/../lib/process.bash"
 . "${BASH_SOURCE[0]%/*}/../lib/wait.bash"
 
 lockctl_setup() {
@@ -50,13 +51,7 @@ a_store() { lockrun --key t/n/earlier -- true; }
 
 # Ends the processes that the test started. SIGTERM to a lockrun ends its whole job.
 lockctl_teardown() {
-    local pid
-    for pid in "${pids[@]}"; do
-        kill -CONT "$pid" && kill -TERM "$pid"
-    done 2>/dev/null
-    for pid in "${pids[@]}"; do
-        within 15 gone "$pid" || kill -9 "$pid"
-    done 2>/dev/null
+    end_own "${pids[@]}"
     # Kill the arbiter last, because the jobs need it to release their keys.
     kill_arbiter
     rm -rf "$D"

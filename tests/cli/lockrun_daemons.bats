@@ -40,7 +40,7 @@ END
     PATH=$HF_BUILD:/usr/bin:/bin:$PATH
 }
 teardown() {
-    [ ! -s "$D/up" ] || kill "$(cat "$D/up")" 2>/dev/null || :
+    [ ! -s "$D/up" ] || signal_own TERM "$(cat "$D/up")"
     [ ! -d "$D/gnupg" ] || GNUPGHOME=$D/gnupg gpgconf --kill all
     lockrun_teardown
 }

@@ -14,8 +14,7 @@ mv "$1.new" "$1"
 END
 }
 teardown() {
-    local pid
-    for pid in $(cat "$D"/stray* 2>/dev/null); do kill -9 "$pid"; done 2>/dev/null
+    signal_own KILL $(cat "$D"/stray* 2>/dev/null)
     lockrun_teardown
 }
 

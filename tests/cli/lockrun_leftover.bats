@@ -6,8 +6,7 @@ load lockrun
 
 setup() { lockrun_setup; }
 teardown() {
-    local pid
-    for pid in $(cat "$D"/left.pid.* 2>/dev/null); do kill -9 "$pid"; done 2>/dev/null
+    signal_own KILL $(cat "$D"/left.pid.* 2>/dev/null)
     lockrun_teardown
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Helpers that start real etcd clusters in folders below $D, and end them by their pids.
 . "$HF_SRC/tests/lib/port.bash"
+. "$HF_SRC/tests/lib/process.bash"
 
 # etcd_find [VERSION]: sets $etcd, $etcdctl and $etcdutl to the programs that
 # tests/peers/etcd/build has got. VERSION is 3.4 to 3.7; by default HF_ETCD_VERSION, or
@@ -93,10 +94,6 @@ etcd_metric() {
 }
 
 etcd_end() {
-    local pid
-    for pid in "${etcd_pid[@]}"; do
-        kill -CONT "$pid" && kill -KILL "$pid" && wait "$pid"
-    done 2>/dev/null
+    kill_servers "${etcd_pid[@]}"
     etcd_pid=()
-    return 0
 }

@@ -42,6 +42,7 @@ crowd() {
     "$HF_BUILD/tests/fence/pg_writers" "${HF_FENCE_SECONDS:-6}" 64 "$level" 50 5 0 \
         >"$T/out" 2>"$T/err"
     kill $killer
+    killer=
     wait_for up
     cat "$T/out"
     IFS=' ,' read -r _ accepted _ refused _ again _ lost _ strange <"$T/out"

@@ -17,6 +17,7 @@
 . "$HF_SRC/tests/fence/increments.bash"
 . "$HF_SRC/tests/fence/pg.bash"
 . "$HF_SRC/tests/lib/port.bash"
+. "$HF_SRC/tests/lib/process.bash"
 
 recipe_setup() {
     T=$(mktemp -d)

@@ -2,6 +2,7 @@
 # Helpers that start S3 stores for the tests of the S3 fence: SeaweedFS, which is a real
 # store, and s3_server.py, which can simulate faults. Load this file after lib.bash.
 . "$HF_SRC/tests/lib/port.bash"
+. "$HF_SRC/tests/lib/process.bash"
 
 # Removes this machine's settings for AWS and for proxies from the environment.
 s3_clean() {

@@ -12,11 +12,8 @@ guardian_setup() {
 
 # Ends the lockruns that the test started; their guardians end the jobs.
 guardian_teardown() {
-    local pid
-    for pid in "${pids[@]}"; do
-        kill -CONT "$pid" || :
-        kill -9 "$pid" || :
-    done 2>/dev/null
+    signal_own CONT "${pids[@]}"
+    signal_own KILL "${pids[@]}"
     within 20 none_runs "$D/" || pgrep -fa -- "$D/" >&2 || :
     rm -rf "$D"
 }

@@ -17,12 +17,3 @@ free_port() (
     echo $turn >"$file"
     echo $port
 )
-
-# kill_servers PID...: end these children, and wait until their ports are free.
-kill_servers() {
-    local pid
-    for pid; do
-        kill -9 "$pid"
-        wait "$pid"
-    done 2>/dev/null || :
-}

@@ -3,6 +3,7 @@
 # reach as locks.test. The names db.test and s3.test lead to 127.0.0.1 there.
 load ../fence/lib
 load ../lib/port
+load ../lib/process
 load ../lib/recipe
 
 NAME_SERVER=192.0.2.1

@@ -77,6 +77,7 @@ def _supervise(command, log, limit, is_idle):
         if libc.prctl(option, ctypes.c_ulong(value)) != 0:
             raise OSError(ctypes.get_errno(), "prctl has failed")
 
+    os.environ["HF_SUPERVISOR"] = str(os.getpid())
     began = time.monotonic()
     pid = _fork(_execute, command, is_idle)
     status = _wait_for(pid, limit)

@@ -182,7 +182,7 @@ tests_unit_test_lockrun_words_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_net_http_LDADD = $(HF_UNIT_LIBS) $(HF_HTTP_LIBS)
 tests_unit_test_net_http_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 EXTRA_DIST += tests/lib/certificates tests/lib/all-checks tests/lib/class.bash \
-	tests/lib/period.bash tests/lib/port.bash \
+	tests/lib/period.bash tests/lib/port.bash tests/lib/process.bash \
 	tests/lib/recipe.bash tests/lib/wait.bash tests/lib/webhook tests/lib/with-clock
 
 # The server and TLS, with clients in the same process.
