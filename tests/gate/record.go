@@ -118,8 +118,14 @@ func (r *reader) first(what string, is func(event) bool) event {
 // checks progress; the limit is far beyond what a busy machine needs.
 func await(what string, is func() bool) {
 	began := time.Now()
-	for !is() {
-		if time.Since(began) > 100*time.Second {
+	for {
+		// Read the clock first. A call of `is` that parses half an hour of events takes long,
+		// and does not see what has happened meanwhile.
+		isLast := time.Since(began) > 100*time.Second
+		if is() {
+			return
+		}
+		if isLast {
 			fail("waited in vain until %s", what)
 		}
 		time.Sleep(min(5*time.Millisecond+time.Since(began)/8, 200*time.Millisecond))
