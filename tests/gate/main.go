@@ -135,7 +135,7 @@ func plans(seeds int) (all []plan) {
 	}
 	if *full {
 		for i := range uint64(5) {
-			add(fmt.Sprint("leader-cut-", i), *firstSeed+i, 10, "leader-cut")
+			add(fmt.Sprint("leader-cut-", i), *firstSeed+i, 10, "leader-cut").RunsAlone = true
 			add(fmt.Sprint("holder-cut-", i), *firstSeed+i, 10, "holder-cut")
 			add(fmt.Sprint("holder-crashed-", i), *firstSeed+i, 40, "holder-crashed")
 		}
