@@ -226,14 +226,16 @@ int main(int argc, char **argv)
         snprintf(clients[i].key, sizeof(clients[i].key), "bench/cycle/%zu", i);
         ask(&clients[i]);
     }
-    while (released < wanted) {
+    for (size_t turn = 0; released < wanted; turn++) {
         if (grpc)
             hear_etcd();
         else
             hear_arbiter(count);
-        for (size_t i = 0; rate && i < count; i++)
-            if (clients[i].is_idle)
-                ask(&clients[i]);
+        /* Begin with another client each time. At a low rate the last ones
+         * would stay idle, and the arbiter would close their connections. */
+        for (size_t i = turn; rate && i < turn + count; i++)
+            if (clients[i % count].is_idle)
+                ask(&clients[i % count]);
     }
     seconds = (double)hf_time_since(sys.steady(&sys), from).ns / 1e9;
     for (size_t at = 0; rate && at + 60 * rate <= wanted; at += 60 * rate)
