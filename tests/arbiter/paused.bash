@@ -9,19 +9,20 @@ now_ms() { awk '{ printf "%.0f\n", $1 * 1000 }' /proc/uptime; }
 # pause_at PID CALL MS: pause the process for MS milliseconds when it next enters the system
 # call CALL. Keep MS short, because after a long pause an arbiter extends all leases. The
 # process is also made to read slowly, so that answers arrive within the same iteration of
-# its event loop.
+# its event loop. The pid of strace is in $tracer.
 pause_at() {
     strace -qq -p "$1" -o "$D/trace" -e "trace=$2,recvfrom,/^epoll_p?wait" \
         -e 'inject=recvfrom,/^epoll_p?wait:delay_enter=20000' \
         -e "inject=$2:delay_enter=${3}000:when=1" 3>&- &
-    pids+=($!)
+    tracer=$!
+    pids+=("$tracer")
     within 15 grep -sEq "${2#/}" "$D/trace"
 }
 
 # lease_outlasts_pause PID CALL MS: renew a lease of 6 s during a pause made by pause_at,
 # and check that the key stays taken for 6 s from when the renewal was sent.
 lease_outlasts_pause() {
-    local session sent renewal
+    local session sent renewal tracer
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":6000}'
     session=$(sed 's/.*"session":"\([^"]*\)".*/\1/' "$D/body")
     # Open the connection before the pause, and send the body shortly before the pause ends.
@@ -38,4 +39,6 @@ lease_outlasts_pause() {
     within 30 answers 201 POST /v1/locks/t/n/k '{}' >/dev/null
     echo "free after $(($(now_ms) - sent)) ms"
     [ $(($(now_ms) - sent)) -ge 5990 ]
+    # Detach before the arbiter ends, because LeakSanitizer fails in a traced process.
+    end_own "$tracer"
 }
