@@ -116,9 +116,7 @@ struct join {
     bool is_founder; /* this server has no etcd data, and no cluster answers */
     bool is_running; /* the other servers have formed the cluster */
     bool is_new_member; /* this server must be added to the running cluster */
-    /* The data here is that of a member that was removed. */
-    bool has_old_data;
-    bool is_sealed; /* what the arbiter has said after its start */
+    bool is_sealed;     /* what the arbiter has said after its start */
     struct members members;
     struct child child; /* the last program that was run */
 };
@@ -518,7 +516,6 @@ static enum hf_err check_cluster(struct join *join, struct hf_error *error)
             name, name);
     join->is_running = true;
     join->is_new_member = !own;
-    join->has_old_data = !own && has_data();
     return own ? HF_ERR_OK : members_check_room(&join->members, error);
 }
 
@@ -629,6 +626,8 @@ static enum hf_err write_files(struct join *join, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+/* Any data of a new member is that of a member that was removed. Stop etcd even
+ * if there was none a moment ago, because it may be creating some. */
 static enum hf_err move_old_data(struct join *join, struct hf_error *error)
 {
     char path[OPTION_SIZE];
@@ -638,7 +637,7 @@ static enum hf_err move_old_data(struct join *join, struct hf_error *error)
     if (child_run(&join->child,
                   CHILD_ARGV("systemctl", "stop", "holdfast-etcd"), error))
         return error->code;
-    if (rename(ETCD_DATA "/member", path) != 0)
+    if (rename(ETCD_DATA "/member", path) != 0 && errno != ENOENT)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot create %s", path);
     return HF_ERR_OK;
@@ -747,11 +746,10 @@ static void take_first_snapshot(struct join *join)
 
 static enum hf_err apply_changes(struct join *join, struct hf_error *error)
 {
-    if (write_files(join, error) ||
-        (join->has_old_data && move_old_data(join, error)))
+    if (write_files(join, error))
         return error->code;
     if (join->is_new_member &&
-        (reset_servers(join, error) ||
+        (move_old_data(join, error) || reset_servers(join, error) ||
          members_await(try_adding, join, "etcd to accept a new member", WAIT_S,
                        error)))
         return error->code;
@@ -846,7 +844,7 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
                    files[i].path);
     if (!err && join.plan.classes && !join.exists[ARBITER_YAML])
         printf("%swrite the classes to " HF_CLASSES_FOLDER "\n", would);
-    if (!err && join.has_old_data)
+    if (!err && join.is_new_member && has_data())
         printf("%smove the data of the former member to " ETCD_DATA
                "/removed-TIME\n",
                would);

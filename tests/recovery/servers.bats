@@ -32,3 +32,19 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
     on s3 'ls -d /var/lib/holdfast-etcd/removed-*/wal'
     becomes_healthy
 }
+
+# The former member's etcd is restarted again and again, so it can create its log at any time.
+@test "nor with data that its etcd creates after join has looked for it" {
+    on s1 'arbiter remove s3'
+    on s3 'systemctl stop holdfast-etcd; mv /var/lib/holdfast-etcd/{member/wal,late}
+        cat >/usr/local/sbin/systemctl <<"END"
+#!/bin/sh
+cd /var/lib/holdfast-etcd
+[ "$1" != stop ] || [ ! -d late ] || mv late member/wal
+exec /bin/systemctl "$@"
+END
+        chmod +x /usr/local/sbin/systemctl'
+    on s1 'ssh s3 arbiter join /dev/stdin <s3.join'
+    on s3 'rm /usr/local/sbin/systemctl; test ! -e /var/lib/holdfast-etcd/late'
+    becomes_healthy
+}
