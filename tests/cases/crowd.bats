@@ -93,6 +93,40 @@ teardown() { lockrun_teardown; }
     [ -e ran ]
 }
 
+# bats test_tags=embedded:files
+@test "the leases of waiters go on while a crowd keeps the store lock taken" {
+    holds a t/n/k
+    holder=$started
+    holder_session=$(find store -name 's-*')
+    waiters=()
+    for n in {1..9}; do
+        begins -w 600 -- sh -c "echo $n >>order"
+        waiters+=("$started")
+        within 20 says "\"waiting\":$n," lockctl show t/n/k --json
+    done
+    fifos() { find store -type p; }
+    all_watch() { [ "$(fifos | wc -l)" = 9 ]; }
+    within 20 all_watch
+    # To a waiter, this looks like a crowd that takes the lock in turn and commits.
+    touch busy
+    flock --no-fork store/db \
+        sh -c 'touch locked; while [ -e busy ]; do touch store/db; sleep 0.2; done' 3>&- &
+    pids+=("$!")
+    appears locked
+    # The first waiters poll by themselves. Those far back go to the store only when woken.
+    for fifo in $(fifos); do echo 1<>"$fifo"; done
+    renewed() { find store -name 's-*' ! -path "$holder_session" -newer since; }
+    all_renewed() { [ "$(renewed | wc -l)" = 9 ]; }
+    for round in 1 2; do
+        touch since
+        within 40 all_renewed
+    done
+    rm busy
+    ends a "$holder"
+    for waiter in "${waiters[@]}"; do wait "$waiter"; done
+    [ "$(cat order)" = "$(seq 9)" ]
+}
+
 @test "32 waiters get the key in the order in which they came" {
     holds a t/n/k
     holder=$started

@@ -198,6 +198,9 @@ static void touch_files(struct hf_sqlite *sq)
  * succeed, the new expiry was in the file before the old one was reached. A
  * process that finds the clock past the old expiry therefore sees the new one,
  * and leaves our keys alone.
+ *
+ * The new expiry is computed before we look for a recovery. If one begins after
+ * that, our lease therefore ends within its grace period.
  */
 static bool renew_unlocked(struct hf_sqlite *sq,
                            struct hf_store_request *request,
@@ -217,6 +220,18 @@ static bool renew_unlocked(struct hf_sqlite *sq,
     sq->has_renewed = true;
     touch_files(sq);
     return true;
+}
+
+void hf_sqlite_extend_leases(struct hf_sqlite *sq)
+{
+    struct hf_store_request request = {.kind = HF_STORE_LEASE_RENEW};
+
+    for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next)
+        (void)renew_unlocked(sq, &request, own);
+    /* The caller's next read must not be answered from the cache, because it
+     * may come long after this renewal. */
+    sq->has_renewed = false;
+    hf_db_clear_error(&sq->db);
 }
 
 bool hf_sqlite_lease_unlocked(struct hf_sqlite *sq,

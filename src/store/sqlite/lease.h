@@ -29,6 +29,12 @@ int64_t hf_sqlite_lease_ttl_ms(struct hf_db *db, hf_lease_id id);
 bool hf_sqlite_lease_unlocked(struct hf_sqlite *sq,
                               struct hf_store_request *request);
 
+/*
+ * Renew those of our leases that can be renewed without the store lock. Errors
+ * are cleared, because the caller's own next renewal meets them again.
+ */
+void hf_sqlite_extend_leases(struct hf_sqlite *sq);
+
 /* Execute a LEASE_RENEW, LEASE_REVOKE or LEASE_SHOW request. */
 void hf_sqlite_lease_locked(struct hf_sqlite *sq,
                             struct hf_store_request *request);

@@ -83,6 +83,9 @@ static struct timespec last_write(struct hf_sqlite *sq)
  * Lock `fd` exclusively, and give up when nobody has written the database
  * during a wait of `limit`. The limit is meant for a process that is stuck with
  * the lock, not for many that take it in turn. Returns 0 or -errno.
+ *
+ * Our caller cannot renew while it is blocked here, so extend its leases before
+ * each wait. A waiter would otherwise lose its place in the queue.
  */
 static int lock_unless_stuck(struct hf_sqlite *sq, int fd,
                              struct hf_duration limit)
@@ -97,6 +100,7 @@ static int lock_unless_stuck(struct hf_sqlite *sq, int fd,
             written.tv_nsec == before.tv_nsec)
             break;
         before = written;
+        hf_sqlite_extend_leases(sq);
         got = sq->sys->lock(sq->sys, fd, HF_LOCK_EXCLUSIVE, limit);
     }
     return got;

@@ -49,7 +49,7 @@ all_ran() { [ -s err ] || [ "$(wc -l <tokens)" = 2000 ]; }
         timeout 5 lockrun -n --key t/n/other -- true
         sleep 1
     done
-    [ ! -s tokens ]
+    [ ! -s tokens ] || { head err; false; }
 
     # Use a subshell, because bash forgets the status of a child if a new one gets its pid.
     (touch stop && takes_at_most 240 all_ran && rm up)
