@@ -7,7 +7,7 @@ set -eu -o pipefail
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-fleet.XXXXXX")
 finish() {
-    jobs -pr | xargs -r kill 2>/dev/null || :
+    for pid in $(jobs -pr); do kill "$pid" 2>/dev/null || :; done
     wait 2>/dev/null || :
     rm -rf "$work"
 }

@@ -5,7 +5,9 @@ load ../lib/period
 
 @test "a job runs on one host, problems reach the chat, and a service moves when its host dies" {
     stay_in_period 60 30
-    run "$HF_SRC/examples/fleet.sh"
+    # A minimal Debian has no procps, and so no program kill.
+    for tool in kill pgrep pkill ps; do ln -s /bin/false "$BATS_TEST_TMPDIR/$tool"; done
+    PATH=$BATS_TEST_TMPDIR:$PATH run "$HF_SRC/examples/fleet.sh"
     echo "$output"
     [ "$status" = 0 ]
     [[ $output == *'invoices sent by '@(alpha|beta)* ]]
