@@ -10,10 +10,12 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -35,6 +37,7 @@
 #define ETCD_DATA "/var/lib/holdfast-etcd"
 #define SNAPSHOTS "/var/backups/holdfast"
 #define SOCKET "unix:/run/holdfast-arbiter/socket"
+#define JOIN_LOCK "/run/holdfast-join.lock"
 #define ETCD_CA ARBITER_ETCD_FOLDER "/ca.pem"
 #define MEMBER_PEM ARBITER_ETCD_FOLDER "/member.pem"
 #define CLIENT_PEM ARBITER_ETCD_FOLDER "/client.pem"
@@ -771,6 +774,24 @@ static enum hf_err apply_changes(struct join *join, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+/* Wait until no other join runs on this machine. We would otherwise act on what
+ * we saw before its changes, and could stop the etcd that it has started. The
+ * caller closes *fd unless it is negative. */
+static enum hf_err lock_machine(int *fd, struct hf_error *error)
+{
+    *fd = open(JOIN_LOCK, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (*fd >= 0 && flock(*fd, LOCK_EX | LOCK_NB) == 0)
+        return HF_ERR_OK;
+    if (*fd >= 0 && errno == EWOULDBLOCK) {
+        (void)fputs("Waiting for another arbiter join on this machine.\n",
+                    stderr);
+        if (flock(*fd, LOCK_EX) == 0)
+            return HF_ERR_OK;
+    }
+    return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                              "nothing was changed: cannot lock " JOIN_LOCK);
+}
+
 static enum hf_err check_and_plan(struct join *join, const char *path,
                                   struct hf_error *error)
 {
@@ -833,11 +854,16 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
 {
     struct join join = {.is_running = false};
     const char *would = is_dry_run ? "would " : "";
-    enum hf_err err;
+    enum hf_err err = HF_ERR_OK;
+    int lock = -1;
 
     for (size_t i = 0; i < FILES; i++)
         hf_buf_init(&join.texts[i], TEXT_MAX);
-    err = check_and_plan(&join, path, error);
+    /* Anyone but root is refused by check_and_plan(). */
+    if (!is_dry_run && geteuid() == 0)
+        err = lock_machine(&lock, error);
+    if (!err)
+        err = check_and_plan(&join, path, error);
     for (enum file i = 0; i < FILES && !err; i++)
         if (is_needed(&join, i))
             printf("%s%s %s\n", would, join.exists[i] ? "keep" : "write",
@@ -862,5 +888,7 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
         hf_tls_pem_clear(&join.texts[i]);
     members_close(&join.members);
     hf_yaml_clear(&join.plan.yaml);
+    if (lock >= 0)
+        (void)close(lock);
     return err;
 }

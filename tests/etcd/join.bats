@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests what `arbiter join` concludes from the state of etcd on the other servers. The tests
-# are dry runs for 127.0.0.1. They use namespaces, in which etcd's ports are free and the
+# change nothing on 127.0.0.1. They use namespaces, in which etcd's ports are free and the
 # users that join needs exist. The suite "hosts" tests complete setups.
 load ../arbiter/arbiter
 load ../arbiter/policy
@@ -72,4 +72,20 @@ serves() { grep -q 'ready to serve client requests' "m$1.log"; }
     printf '#!/bin/sh\necho Error: out of order >&2; exit 1\n' >bin/etcdctl
     chmod +x bin/etcdctl
     exits 69 'out of order' joins
+}
+
+# Otherwise the slower join would act on what it saw before the other started etcd.
+@test "a second join waits for the first before it looks at the machine" {
+    inside mount -t tmpfs none /run
+    # Each join stops in the last of its checks, and is then told that an arbiter is running.
+    printf '#!/bin/sh\n[ "$1" = cat ] || { echo >>checked; flock -w 40 pause true; }\n' >bin/systemctl
+    exec {pause}>pause
+    flock "$pause"
+    inside arbiter join 127.0.0.1.join >first 2>&1 3>&- {pause}>&- &
+    within 20 test -e checked
+    inside arbiter join 127.0.0.1.join >second 2>&1 3>&- {pause}>&- &
+    within 20 grep -q 'Waiting for another' second
+    [ "$(wc -l <checked)" = 1 ]
+    exec {pause}>&-
+    within 20 grep -q 'an arbiter is running here' second
 }
