@@ -7,8 +7,10 @@ set -eu -o pipefail
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-fleet.XXXXXX")
 finish() {
-    for pid in $(jobs -pr); do kill "$pid" 2>/dev/null || :; done
-    wait 2>/dev/null || :
+    exec 2>/dev/null
+    # unshare ignores SIGTERM.
+    for pid in $(jobs -pr); do kill -9 "$pid" || :; done
+    wait || :
     rm -rf "$work"
 }
 trap finish EXIT
