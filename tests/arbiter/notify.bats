@@ -143,6 +143,8 @@ has_logged() { ask GET "/v1/notify-log/$LOCK" | grep -F -- "$1"; }
 }
 
 @test "N31: after the whole machine was off, a single arbiter says from when to when" {
+    # The second notifier must wait until the lease of the first has expired.
+    set_class default '{ttl: {default: 10s, max: 10s}}'
     notifier_start
     told 'all is well'
     within 60 has_logged notify_log
