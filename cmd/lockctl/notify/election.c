@@ -8,8 +8,8 @@
 
 #include "client/call.h"
 
+/* The lock has the default TTL of this class. */
 #define LOCK_CLASS "default"
-enum { TTL_MS = 30 * 1000 };
 
 /* Returns the answer. The caller clears the request. */
 static enum hf_answer call(const struct election *election,
@@ -21,20 +21,6 @@ static enum hf_answer call(const struct election *election,
                                                              : request->answer;
 }
 
-/* Returns the TTL nearest to TTL_MS that the class allows. */
-static int64_t choose_ttl_ms(const struct election *election)
-{
-    struct hf_request describe = {.kind = HF_REQUEST_DESCRIBE,
-                                  .class_name = LOCK_CLASS};
-    const struct hf_class *rules = &describe.out.rules;
-    int64_t ttl_ms = TTL_MS;
-
-    if (call(election, &describe) != HF_ANSWER_FAILED)
-        ttl_ms = MIN(MAX(ttl_ms, rules->ttl_min_ms), rules->ttl_max_ms);
-    hf_request_clear(&describe);
-    return ttl_ms;
-}
-
 static enum notify_holder acquire(struct election *election)
 {
     struct hf_request request = {.kind = HF_REQUEST_ACQUIRE,
@@ -44,7 +30,6 @@ static enum notify_holder acquire(struct election *election)
     struct hf_sys *sys = &election->ctl->sys;
 
     in->mode = HF_EXCLUSIVE;
-    in->ttl_ms = choose_ttl_ms(election);
     in->holder = (struct hf_holder){.pid = (uint32_t)getpid(),
                                     .program = "lockctl",
                                     .note = "posts the notifications"};
