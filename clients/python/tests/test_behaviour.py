@@ -220,7 +220,7 @@ class OnFake(unittest.IsolatedAsyncioTestCase):
             may_end.wait(PATIENCE)
 
         async def block() -> None:
-            async with self.locks.lock(KEY) as lock:
+            async with self.locks.lock(KEY, ttl=2 * PATIENCE) as lock:
                 # gather ends as soon as the sleep is cancelled, without waiting for the thread.
                 await asyncio.gather(lock.to_thread(work), asyncio.sleep(PATIENCE))
 
@@ -233,7 +233,8 @@ class OnFake(unittest.IsolatedAsyncioTestCase):
         may_end.set()
         await asyncio.wait([task])
         self.assertTrue(task.cancelled())
-        self.assertFalse(await self.locks.holders(KEY))
+        # The second cancellation leaves the release to the background. No expiry can come so soon.
+        await asyncio.to_thread(until, lambda: not self.client.holders(KEY))
 
 
 class OnReal(OnFake):
