@@ -214,6 +214,7 @@ void pending_reply(struct dispatcher *dispatcher,
     if (request->answer == HF_ANSWER_FAILED)
         request->is_foreign |=
             is_from_empty_store(dispatcher, pending, &request->error);
+    permit_mark_other_servers(pending->exchange->peer, request);
     reply_answer(dispatcher->replier, detach_exchange(pending), status,
                  request);
     request->session = session;

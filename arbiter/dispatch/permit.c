@@ -8,6 +8,7 @@
 #include "arbiter/config/config.h"
 #include "arbiter/identity/identity.h"
 #include "base/array.h"
+#include "base/host_name.h"
 
 /* Return true, and set `error`, if an ACQUIRE must be refused because the
  * arbiter runs with --allow-unsafe-etcd. That option permits old versions of
@@ -43,16 +44,52 @@ static uint32_t claimed_uid(const struct hf_request *request)
 }
 
 /* Views show the host name of a client on the socket like that of a
- * certificate. So only root, who can also issue certificates, may choose it. */
-static void replace_claimed_host(struct hf_request *request,
+ * certificate. So only root, who can also issue certificates, may choose it.
+ * Another user's choice is kept after the server's name, because the tools in a
+ * container recognize its jobs by their host name. */
+static void qualify_claimed_host(struct hf_request *request,
                                  const struct hf_peer *peer)
 {
+    char qualified[2 * HF_HOST_SIZE];
+    char *host;
+
     if (request->kind == HF_REQUEST_ACQUIRE ||
         request->kind == HF_REQUEST_NOT_STARTED)
-        snprintf(request->in.acquire.holder.host, HF_HOST_SIZE, "%s",
-                 peer->host);
+        host = request->in.acquire.holder.host;
     else if (request->kind == HF_REQUEST_CRON_SYNC)
-        snprintf(request->in.cron.host, HF_HOST_SIZE, "%s", peer->host);
+        host = request->in.cron.host;
+    else
+        return;
+    if (!*host || strcmp(host, peer->host) == 0)
+        snprintf(qualified, sizeof(qualified), "%s", peer->host);
+    else
+        snprintf(qualified, sizeof(qualified), "%s%c%s", peer->host,
+                 HF_HOST_SEPARATOR, host);
+    snprintf(host, HF_HOST_SIZE, "%.*s", HF_HOST_SIZE - 1, qualified);
+}
+
+void permit_mark_other_servers(const struct hf_peer *peer,
+                               struct hf_request *request)
+{
+    struct hf_records *records;
+
+    if (peer->kind != HF_PEER_UNIX || request->answer == HF_ANSWER_FAILED)
+        return;
+    if (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW)
+        records = &request->out.records;
+    else if (request->kind == HF_REQUEST_ACQUIRE)
+        records = &request->out.acquire.blockers;
+    else
+        return;
+    for (size_t i = 0; i < records->info_count; i++) {
+        const char *host = records->infos[i].who.host;
+        const char *separator = strchr(host, HF_HOST_SEPARATOR);
+        size_t size = strlen(peer->host);
+
+        if (separator &&
+            (separator != host + size || memcmp(host, peer->host, size) != 0))
+            records->infos[i].is_foreign = true;
+    }
 }
 
 static enum hf_err check_class(const struct hf_classes *classes,
@@ -142,7 +179,7 @@ int permit_request(const struct arbiter_context *context,
     request->caller.uid =
         peer->kind == HF_PEER_UNIX ? peer->uid : claimed_uid(request);
     if (peer->kind == HF_PEER_UNIX && !request->caller.sees_all)
-        replace_claimed_host(request, peer);
+        qualify_claimed_host(request, peer);
     if (hf_request_row(request)->sender == HF_SENDER_ROOT &&
         !identity_is_root(context, peer)) {
         (void)hf_error_set(error, HF_ERR_DENIED,

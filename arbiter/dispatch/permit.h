@@ -29,4 +29,11 @@ int permit_request(const struct arbiter_context *context,
                    struct hf_request *request, struct caller_texts *texts,
                    struct hf_error *error);
 
+/* In the answer to `peer`, mark as foreign each record whose host is
+ * SERVER+NAME with another server (base/host_name.h). Any user there can choose
+ * NAME, and could otherwise make the tools here take its hold for one of this
+ * host. */
+void permit_mark_other_servers(const struct hf_peer *peer,
+                               struct hf_request *request);
+
 #endif

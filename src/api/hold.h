@@ -136,9 +136,9 @@ struct hf_holder hf_holder_of_start(const struct hf_job_start *start);
 /*
  * Return what people call the host of a client: "web1" for "cert:web1". The
  * name that the client has `claimed` counts only without an identity, or on the
- * arbiter's socket, where only root can choose it. Any other identity is
- * returned whole, so it has a colon, which no bare name has. The result points
- * into an argument.
+ * arbiter's socket, where only root can choose it (base/host_name.h). Any other
+ * identity is returned whole, so it has a colon, which no bare name has. The
+ * result points into an argument.
  */
 const char *hf_host_name(const char *identity, const char *claimed);
 
@@ -229,7 +229,8 @@ struct hf_hold_info {
      * The record's owner may run on a different machine than the client that
      * asks, whatever host name the record claims, so the record's pid is of no
      * use to that client. The flag equals `is_of_other`, with one exception: it
-     * is false if both clients use an arbiter's Unix socket.
+     * is false if both clients use an arbiter's Unix socket. It is always true
+     * for a user in a container on another server (base/host_name.h).
      */
     bool is_foreign;
     /* LIST, SHOW: operators have revoked the session, so it is not renewed any

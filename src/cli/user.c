@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <pwd.h>
 #include <stdio.h>
-#include <string.h>
-#include <sys/utsname.h>
+
+#include "base/host_name.h"
 
 /* Room for the strings of one user. A larger entry counts as missing. */
 enum { ENTRY_SIZE = 16384 };
@@ -29,9 +29,8 @@ struct hf_user_name hf_user_name(uint32_t uid)
 struct hf_user_name hf_user_name_on(uint32_t uid, const char *host)
 {
     struct hf_user_name number;
-    struct utsname here;
 
-    if (!uid || !*host || uname(&here) || strcmp(host, here.nodename) == 0)
+    if (!uid || !*host || hf_host_name_is_ours(host))
         return hf_user_name(uid);
     snprintf(number.text, sizeof(number.text), "%" PRIu32, uid);
     return number;

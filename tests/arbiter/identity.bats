@@ -103,8 +103,66 @@ forged() {
     chmod 755 "$D"
     as daemon curl -fsS --unix-socket "$socket" http://a/v1/locks/t/n/k -d '{"host":"web1"}'
     as daemon curl -fsS --unix-socket "$socket" http://a/v1/not-started/local/unix:1/m/x -d '{"host":"web1"}'
-    exits 75 ") on $HOSTNAME since" on web1 lockrun -n --key=t/n/k -- true
-    exits 1 "x on $HOSTNAME: " lockctl jobs --check
+    exits 75 ") on $HOSTNAME+web1 since" on web1 lockrun -n --key=t/n/k -- true
+    exits 1 "x on $HOSTNAME+web1: " lockctl jobs --check
+    exits 1 "x on $HOSTNAME+web1" lockctl jobs --check "x on $HOSTNAME+web1"
+    # The longest name that can be claimed does not push the server's name out.
+    as daemon curl -fsS --unix-socket "$socket" http://a/v1/locks/t/n/long -d "{\"host\":\"$(printf %064d 0)\"}"
+    lockctl show t/n/long | grep -E "^holder +$HOSTNAME\+0+,"
+    for claim in '' "$HOSTNAME"; do
+        as daemon curl -fsS --unix-socket "$socket" "http://a/v1/locks/t/n/own$claim" -d "{\"host\":\"$claim\"}"
+        lockctl show "t/n/own$claim" | grep -E "^holder +$HOSTNAME,"
+    done
+}
+
+# in_container NAME COMMAND...: run COMMAND as the user daemon, under the host name NAME.
+in_container() {
+    unshare --uts sh -c 'hostname "$0" && exec setpriv --reuid daemon --regid daemon --clear-groups "$@"' "$@"
+}
+
+@test "a user in a container on the socket recognizes its own jobs, and no others" {
+    [ "$(id -u)" = 0 ] && unshare --uts true || skip 'needs other users and host names'
+    admit_all_users
+    arbiter_start
+    chmod 755 "$D"
+    export HOLDFAST_STORE=unix:$socket
+    exits 0 joined in_container old lockrun --key=t/n/j -- lockrun --nested=join --key=t/n/j -- echo joined
+    exits 0 'which is you' in_container old lockrun --key=t/n/j -- lockctl show t/n/j
+
+    local until_done=(sh -c 'until [ -e "$0" ] || [ ! -d "${0%/*}" ]; do sleep 0.1; done' "$D/done") holder waiter
+    in_container old lockrun --key=t/n/k -- "${until_done[@]}" 3>&- &
+    holder=$!
+    within 30 in_container old lockctl is-holder t/n/k
+    exits 1 'not held' in_container new lockctl is-holder --or-waiting t/n/k
+    exits 1 'not held' lockctl is-holder t/n/k
+    in_container new lockrun -w 2m --key=t/n/k -- true 3>&- &
+    waiter=$!
+    within 30 in_container new lockctl is-holder --or-waiting t/n/k
+    exits 1 'not held' in_container new lockctl is-holder t/n/k
+    touch "$D/done"
+    wait $holder
+    wait $waiter
+}
+
+@test "a user on another server cannot pose as this one" {
+    [ "$(id -u)" = 0 ] && unshare --uts true || skip 'needs other users and host names'
+    admit_all_users
+    chmod 755 "$D"
+    local here=$HOSTNAME other
+    for other in other "$here-2"; do
+        arbiter() { exec unshare --uts sh -c 'hostname "$0" && exec arbiter "$@"' "$other" "$@"; }
+        arbiter_start
+        as daemon curl -fsS --unix-socket "$socket" "http://a/v1/locks/t/n/$other" -d "{\"host\":\"$here\",\"uid\":1}"
+        arbiter_stop
+    done
+    unset -f arbiter
+    arbiter_start
+    export HOLDFAST_STORE=unix:$socket
+    for other in other "$here-2"; do
+        exits 1 'not held' as daemon lockctl is-holder "t/n/$other"
+        # lockrun --nested=join judges by this answer.
+        as daemon curl -sS --unix-socket "$socket" "http://a/v1/locks/t/n/$other" -d '{}' | grep -F '"foreign":true'
+    done
 }
 
 @test "the message about another host's job has names, and no hash or pid namespace" {

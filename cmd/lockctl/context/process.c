@@ -9,19 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/host_name.h"
 #include "base/proc.h"
 
 /* Whether the holder is in our pid namespace. The host name must match too,
  * because the initial pid namespace has the same number on all machines. */
 static bool is_here(const struct hf_holder *who)
 {
-    struct utsname here;
     struct stat about;
 
-    return !uname(&here) && strcmp(who->host, here.nodename) == 0 &&
+    return hf_host_name_is_ours(who->host) &&
            !stat("/proc/self/ns/pid", &about) &&
            about.st_ino == who->pid_namespace;
 }

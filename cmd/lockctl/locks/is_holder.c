@@ -6,9 +6,9 @@
  */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/utsname.h>
 
 #include "api/token.h"
+#include "base/host_name.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/lockctl.h"
 #include "cmd/lockctl/context/operand.h"
@@ -22,10 +22,9 @@ enum { STATUS_HELD, STATUS_NOT_HELD, STATUS_UNKNOWN };
 static bool is_live_on_this_host(const struct hf_hold_info *info)
 {
     struct process_tree tree;
-    struct utsname here;
 
     if (!hold_is_valid(hold_state_of(info)) || info->is_foreign ||
-        uname(&here) || strcmp(info->who.host, here.nodename) != 0)
+        !hf_host_name_is_ours(info->who.host))
         return false;
     /* Check the process too, because the lease of a killed lockrun stays valid
      * until it expires. */

@@ -10,11 +10,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "api/token.h"
 #include "base/escape.h"
+#include "base/host_name.h"
 #include "cli/phrase.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
@@ -134,11 +134,9 @@ static void add_processes(struct hf_buf *to, const struct process_tree *tree)
  * cover that for the clients on the Unix sockets of two arbiters. */
 static const char *relation_to_caller(const struct hf_hold_info *info)
 {
-    struct utsname here;
-
     if (info->who.uid != geteuid() || info->is_foreign)
         return "not you";
-    if (!uname(&here) && strcmp(info->who.host, here.nodename) != 0)
+    if (!hf_host_name_is_ours(info->who.host))
         return "on another host";
     return "which is you";
 }

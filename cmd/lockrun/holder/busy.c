@@ -4,11 +4,10 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
-#include <sys/utsname.h>
 
 #include "base/duration.h"
+#include "base/host_name.h"
 #include "base/proc.h"
 #include "cli/date.h"
 #include "cli/user.h"
@@ -62,10 +61,7 @@ static void add_since(const struct hf_hold_info *info, struct hf_sys *sys,
  * authenticated identity does not contradict that. */
 static bool is_on_this_host(const struct hf_hold_info *info)
 {
-    struct utsname here;
-
-    return !info->is_foreign && !uname(&here) &&
-           strcmp(info->who.host, here.nodename) == 0;
+    return !info->is_foreign && hf_host_name_is_ours(info->who.host);
 }
 
 void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
