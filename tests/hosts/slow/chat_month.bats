@@ -10,6 +10,9 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11 [
 
 own=(LOCKRUN_OPTIONS=--class=default '*/2 * * * * true # job: clean-tmp')
 note() { echo "--- $(date -u +%T) $*" >>"$D/backups/posted"; }
+thaw_names_all_tasks() {
+    [ "$(on s1 "lockctl thaw $* amo/prod/" | grep -c 'has skipped amo/prod/task')" = 30 ]
+}
 
 @test "three hosts and an ephemeral one have lines for the fleet, and lines of their own" {
     local paused
@@ -47,8 +50,9 @@ note() { echo "--- $(date -u +%T) $*" >>"$D/backups/posted"; }
     revive_server "$dead"
     told 180 '^OVER job shop/prod/invoices'
     told 180 "^OVER server $dead"
-    on s1 'lockctl thaw amo/prod/' >"$D/thawed"
-    [ "$(grep -c 'has skipped amo/prod/task' "$D/thawed")" = 30 ]
+    # The pause may have been too short so far to include a time of its jobs.
+    within 330 thaw_names_all_tasks --dry-run
+    thaw_names_all_tasks
 }
 
 @test "the host without cron is one problem beside its job for the fleet" {
