@@ -56,7 +56,11 @@ class Queue:
             if item.is_quiet:
                 return 2, item.load
             dependents = [other.wall for other in items if item in other.after]
-            return (1, max(dependents)) if dependents else (0, item.wall)
+            if dependents and item.is_idle:
+                return 1, max(dependents)
+            # An item that does not fit beside the quiet ones holds up all behind it, so it must
+            # not come before a longer one.
+            return 0, item.wall + max(dependents, default=0)
 
         self.waiting = sorted(items, key=rank, reverse=True)
         self.running = []
