@@ -4,6 +4,12 @@
 # Sets up the servers, enrolls the hosts, and follows "Be told of failures" in docs/cron.md.
 set_up_chat() {
     local name
+    # The daily summary at 09:00 would disturb the tests, so in the notifiers' zone it is past ten.
+    local zone=TEST$(($(date -u +%-H) - 10))
+    for name in "${!ip[@]}"; do
+        printf '%s\n' '[Service]' "Environment=TZ=$zone" |
+            on "$name" 'install -D -m 644 /dev/stdin /etc/systemd/system/holdfast-notify.service.d/zone.conf'
+    done
     for name in s1 s2 s3; do on $name 'dpkg -i packages/*.deb'; done
     guide 'Set up'
     guide 'Back up the servers'
