@@ -181,6 +181,13 @@ static void recall_rules(struct process *process)
 
 static void report_place_lost(struct process *process)
 {
+    /* An arbiter ends a session if the session's first write to etcd was lost.
+     * The run had no place in the queue then, and lockrun just asks again. */
+    if (!process->fsm.has_begun_waiting &&
+        paths_fault_free_since() > process->run->asked_at) {
+        SAY(process, "has lost its session, and asks again");
+        return;
+    }
     SAY(process, "has lost its place in the queue");
     checker_lease_failed(process->run, "has lost its place in the queue");
 }
