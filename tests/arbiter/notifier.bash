@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Helpers for tests of lockctl notify that run in $D, and collect the messages in $D/posted.
+load "$HF_SRC/tests/lib/period"
 
-# The daily summary at 09:00 would disturb the tests, so in the notifier's zone it is past ten.
-notifier_zone=TEST$(($(date -u +%-H) - 10))
+# The daily summary at 09:00 would disturb the tests, so in the notifier's zone it is noon.
+notifier_zone=$(at_noon; echo "$TZ")
 
 # Starts a notifier whose clock runs five times as fast as the real one, and sets $notifier.
 notifier_start() {

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockaudit who` and `check`, on real stores and on made-up histories.
 . "$HF_SRC/tests/audit/story.bash"
+load ../lib/period
 
 setup() { story_setup; }
 teardown() { lockctl_teardown; }
@@ -61,7 +62,7 @@ on_a_store() {
     done
     # Choose a time zone in which it is now about noon, so that "today" cannot change during
     # the test.
-    export TZ=NOON$(($(date -u +%-H) - 12))
+    at_noon
     gives 2 "from $(date -d yesterday +%F) 02:13:00" who k --at 'yesterday 02:13'
     gives 2 "from $(date +%F) 02:13:00" who k --at 02:13
     gives 2 "from $(date -d yesterday +%F) 22:13:00" who k --at 22:13

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # Helpers for a cluster that posts to a webhook on web1. Load this file after hosts.bash.
+load "$HF_SRC/tests/lib/period"
 
 # Sets up the servers, enrolls the hosts, and follows "Be told of failures" in docs/cron.md.
 set_up_chat() {
-    local name
-    # The daily summary at 09:00 would disturb the tests, so in the notifiers' zone it is past ten.
-    local zone=TEST$(($(date -u +%-H) - 10))
+    local name zone
+    # The daily summary at 09:00 would disturb the tests, so in the notifiers' zone it is noon.
+    zone=$(at_noon; echo "$TZ")
     for name in "${!ip[@]}"; do
         printf '%s\n' '[Service]' "Environment=TZ=$zone" |
             on "$name" 'install -D -m 644 /dev/stdin /etc/systemd/system/holdfast-notify.service.d/zone.conf'
