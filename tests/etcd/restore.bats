@@ -503,8 +503,10 @@ is_decided() {
     exits 69 'symbolic link' lockctl cluster drill
 }
 
-@test "a survivor does not choose between the backups of two clusters, even if unwitnessed" {
-    local own=$D/backup/main/snapshots/newest.json sent=$D/place/main/backups
+# Leaves 127.0.9.1 as the last of three packaged servers. Sets `own` to the description of its
+# snapshot, and `sent` to the folder of the backups.
+become_survivor() {
+    own=$D/backup/main/snapshots/newest.json sent=$D/place/main/backups
     begin
     lockctl cluster snapshot
     all stop
@@ -515,7 +517,22 @@ is_decided() {
         install /dev/stdin "$D/bin/sh"
     sed -i 's/^{/{"servers":"127.0.9.1,127.0.9.2,127.0.9.3",/' "$own"
     echo "{\"place\":\"$D/place\",\"recipients\":\"\"}" >"$D/backup/main/backup.json"
-    mkdir -p "$sent/127.0.9.2"
+    mkdir -p "$sent"/127.0.9.{2,4}
+}
+
+@test "a survivor finds the newest backup, although an older one was sent after it" {
+    become_survivor
+    jq '.server = "127.0.9.2" | .servers += ",127.0.9.4"' "$own" |
+        tee "$sent/newest.json" >"$sent/127.0.9.2/newest.json"
+    jq '.server = "127.0.9.4" | .revision = "999999"' "$own" >"$sent/127.0.9.4/newest.json"
+    exits 69 'of 127.0.9.4 is newer' restore --dry-run --unwitnessed 127.0.9.1
+    # A higher epoch is that of a rehearsal, whose newest.json the operator has removed.
+    sed -i 's/"epoch": .*,/"epoch": 1001,/' "$sent/127.0.9.4/newest.json"
+    restore --dry-run --unwitnessed 127.0.9.1
+}
+
+@test "a survivor does not choose between the backups of two clusters, even if unwitnessed" {
+    become_survivor
     jq '.server = "127.0.9.2" | .epoch = 1001' "$own" |
         tee "$sent/newest.json" >"$sent/127.0.9.2/newest.json"
     jq '.server = "127.0.9.3"' "$own" >"$sent/lower-epoch.json"

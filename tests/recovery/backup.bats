@@ -144,6 +144,8 @@ has_policy() {
 @test "a revocation is only in the backup of s2, and the last epoch is in no backup" {
     on s1 'lockctl host revoke thief'
     on s2 'systemctl start holdfast-snapshot'
+    # As if s3 had been slow to send its older backup, and had finished last.
+    on s3 "cd $place/main/backups; cp s3/newest.json newest.json"
     on s3 'lockctl epoch advance --yes --now --reason=test --above=2000'
     token_rises
 }

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "api/enrollment.h"
 #include "base/file.h"
 #include "cmd/lockctl/cluster/scripts.h"
 #include "cmd/lockctl/cluster/witness.h"
@@ -222,6 +223,39 @@ enum hf_err backup_send(const struct backup_setting *setting,
 
 /* ---- fetching ------------------------------------------------------------ */
 
+/*
+ * newest.json describes the backup that was sent last, but a snapshot that was
+ * taken after it may have been sent sooner. So replace *newest, which comes
+ * from that file, if one of the cluster's servers has a higher revision. Other
+ * epochs do not count, because they may be those of a rehearsal.
+ */
+static enum hf_err find_highest_revision(const char *place, const char *cluster,
+                                         struct snapshot *newest,
+                                         struct hf_error *error)
+{
+    char servers[sizeof(newest->servers)];
+    char *rest = servers;
+
+    memcpy(servers, newest->servers, sizeof(servers));
+    while (rest) {
+        const char *server = strsep(&rest, ",");
+        struct snapshot found = {.fd = 0};
+        char file[BLOB_NAME_SIZE];
+        enum hf_err err;
+
+        if (!hf_is_host_name(server))
+            continue;
+        file_of(cluster, server, "newest", "json", file);
+        err = snapshot_read(&found, place, file, cluster, error);
+        if (err == HF_ERR_UNAVAILABLE)
+            return err;
+        if (!err && found.epoch == newest->epoch &&
+            snapshot_is_newer(&found, newest))
+            *newest = found;
+    }
+    return HF_ERR_OK;
+}
+
 /* Describes the newest backup of any server. Fails if two clusters were sending
  * backups at the end, because only the operator knows which one was real. */
 static enum hf_err read_newest(const char *place, const char *cluster,
@@ -231,7 +265,9 @@ static enum hf_err read_newest(const char *place, const char *cluster,
     struct snapshot lower;
     enum hf_err err;
 
-    if (snapshot_read(newest, place, newest_of(cluster, file), cluster, error))
+    if (snapshot_read(newest, place, newest_of(cluster, file), cluster,
+                      error) ||
+        find_highest_revision(place, cluster, newest, error))
         return error->code;
     err = snapshot_read(&lower, place, lower_epoch_of(cluster, file), cluster,
                         error);

@@ -8,7 +8,7 @@
  *   SERVER/NAME.files.age   a tar archive from server_files.sh
  *   SERVER/NAME.json        the description of the snapshot
  *   SERVER/newest.json      a copy of this server's latest description
- *   newest.json             a copy of the latest description of any server
+ *   newest.json             a copy of the description that was sent last
  *
  * If newest.json has a higher epoch, the last copy goes to lower-epoch.json
  * instead. The sender has then been replaced by a restore, or somebody has

@@ -112,14 +112,6 @@ enum hf_err left_out_publish(const struct left_out *left_out,
                                   CHILD_ARGV("put", "--", key, value), error);
 }
 
-static bool is_newer(const struct snapshot *one, const struct snapshot *other)
-{
-    if (strcmp(one->store_id, other->store_id) != 0)
-        return false;
-    return one->epoch == other->epoch ? one->revision > other->revision
-                                      : one->epoch > other->epoch;
-}
-
 enum hf_err left_out_find_backup(const struct left_out *left_out,
                                  struct snapshot *newer, struct hf_error *error)
 {
@@ -137,7 +129,8 @@ enum hf_err left_out_find_backup(const struct left_out *left_out,
         if (err && err != HF_ERR_NOT_HELD)
             return err;
         if (!err && !cluster_config_member(config, found.server) &&
-            is_newer(&found, newer->name[0] ? newer : left_out->snapshot))
+            snapshot_is_newer(&found,
+                              newer->name[0] ? newer : left_out->snapshot))
             *newer = found;
     }
     return HF_ERR_OK;

@@ -88,6 +88,14 @@ enum hf_err snapshot_read(struct snapshot *snapshot, const char *url,
     return HF_ERR_OK;
 }
 
+bool snapshot_is_newer(const struct snapshot *one, const struct snapshot *other)
+{
+    if (strcmp(one->store_id, other->store_id) != 0)
+        return false;
+    return one->epoch == other->epoch ? one->revision > other->revision
+                                      : one->epoch > other->epoch;
+}
+
 enum hf_err snapshot_fetch(struct snapshot *snapshot,
                            const struct cluster_config *config,
                            const char *name, const struct scratch *scratch,

@@ -39,6 +39,9 @@ extern const struct hf_field snapshot_fields[];
 enum hf_err snapshot_read(struct snapshot *snapshot, const char *url,
                           const char *file, const char *cluster,
                           struct hf_error *error);
+/* Whether `one` has a later state of the same store than `other`. */
+bool snapshot_is_newer(const struct snapshot *one,
+                       const struct snapshot *other);
 /* Computes the SHA-256 of the local copy. Errors: UNAVAILABLE. */
 enum hf_err snapshot_checksum(const struct snapshot *snapshot, uint8_t to[32],
                               struct hf_error *error);
