@@ -526,9 +526,14 @@ become_survivor() {
         tee "$sent/newest.json" >"$sent/127.0.9.2/newest.json"
     jq '.server = "127.0.9.4" | .revision = "999999"' "$own" >"$sent/127.0.9.4/newest.json"
     exits 69 'of 127.0.9.4 is newer' restore --dry-run --unwitnessed 127.0.9.1
+    # All data comes from this server, so the backup of a server that is kept counts too.
+    printf '%s\n' '#!/bin/sh' 'echo 0' | install /dev/stdin "$D/bin/ssh"
+    exits 69 'of 127.0.9.4 is newer' restore --dry-run --unwitnessed 127.0.9.1 127.0.9.4
     # A higher epoch is that of a rehearsal, whose newest.json the operator has removed.
     sed -i 's/"epoch": .*,/"epoch": 1001,/' "$sent/127.0.9.4/newest.json"
     restore --dry-run --unwitnessed 127.0.9.1
+    echo damaged >"$sent/127.0.9.4/newest.json"
+    exits 0 'may exist: main/backups/127.0.9.4' restore --dry-run --unwitnessed 127.0.9.1
 }
 
 @test "a survivor does not choose between the backups of two clusters, even if unwitnessed" {

@@ -229,9 +229,8 @@ enum hf_err backup_send(const struct backup_setting *setting,
  * from that file, if one of the cluster's servers has a higher revision. Other
  * epochs do not count, because they may be those of a rehearsal.
  */
-static enum hf_err find_highest_revision(const char *place, const char *cluster,
-                                         struct snapshot *newest,
-                                         struct hf_error *error)
+static void find_highest_revision(const char *place, const char *cluster,
+                                  struct snapshot *newest)
 {
     char servers[sizeof(newest->servers)];
     char *rest = servers;
@@ -241,19 +240,20 @@ static enum hf_err find_highest_revision(const char *place, const char *cluster,
         const char *server = strsep(&rest, ",");
         struct snapshot found = {.fd = 0};
         char file[BLOB_NAME_SIZE];
+        struct hf_error error;
         enum hf_err err;
 
         if (!hf_is_host_name(server))
             continue;
         file_of(cluster, server, "newest", "json", file);
-        err = snapshot_read(&found, place, file, cluster, error);
-        if (err == HF_ERR_UNAVAILABLE)
-            return err;
+        err = snapshot_read(&found, place, file, cluster, &error);
+        /* One bad file must not keep the operator from the other backups. */
+        if (err && err != HF_ERR_NOT_HELD)
+            lockctl_note("a newer backup may exist: %s", error.text);
         if (!err && found.epoch == newest->epoch &&
             snapshot_is_newer(&found, newest))
             *newest = found;
     }
-    return HF_ERR_OK;
 }
 
 /* Describes the newest backup of any server. Fails if two clusters were sending
@@ -265,10 +265,9 @@ static enum hf_err read_newest(const char *place, const char *cluster,
     struct snapshot lower;
     enum hf_err err;
 
-    if (snapshot_read(newest, place, newest_of(cluster, file), cluster,
-                      error) ||
-        find_highest_revision(place, cluster, newest, error))
+    if (snapshot_read(newest, place, newest_of(cluster, file), cluster, error))
         return error->code;
+    find_highest_revision(place, cluster, newest);
     err = snapshot_read(&lower, place, lower_epoch_of(cluster, file), cluster,
                         error);
     if (err)

@@ -128,7 +128,7 @@ enum hf_err left_out_find_backup(const struct left_out *left_out,
 
         if (err && err != HF_ERR_NOT_HELD)
             return err;
-        if (!err && !cluster_config_member(config, found.server) &&
+        if (!err && strcmp(found.server, config->server) != 0 &&
             snapshot_is_newer(&found,
                               newer->name[0] ? newer : left_out->snapshot))
             *newer = found;

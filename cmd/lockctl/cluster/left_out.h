@@ -35,9 +35,8 @@ const char *left_out_find_majority(const struct left_out *left_out);
 enum hf_err left_out_publish(const struct left_out *left_out,
                              struct hf_error *error);
 /*
- * Describes in *newer the newest backup of a server that is left out, if that
- * is newer than the snapshot. Otherwise its name is "". Errors: UNAVAILABLE,
- * DAMAGED.
+ * Describes in *newer the newest backup of another server, if that is newer
+ * than the snapshot. Otherwise its name is "". Errors: UNAVAILABLE, DAMAGED.
  */
 enum hf_err left_out_find_backup(const struct left_out *left_out,
                                  struct snapshot *newer,

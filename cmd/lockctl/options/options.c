@@ -232,7 +232,7 @@ static const struct hf_opt restore_options[] = {
     OPT(identity, TEXT, .names = "identity", .argument = "FILE", .least = 1,
         .most = 1024, .offer = HF_OFFER_FILE,
         .summary = "Use a newer backup, with the private key in FILE.",
-        .help = "If a server that is left out has sent a backup that is newer "
+        .help = "If another server has sent a backup that is newer "
                 "than this server's snapshot, restore that backup, with the "
                 "private key in FILE.")
     SNAPSHOT_OPTION
