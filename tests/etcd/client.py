@@ -72,11 +72,16 @@ class Client:
                          for key, hold in holds.items()]
 
 
-def metric(url, name):
-    """Returns a metric of the etcd member at this URL."""
+def metrics(url, names):
+    """Returns these metrics of the etcd member at this URL, all from one request."""
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with direct.open(f"{url}/metrics") as page:
-        return float(re.search(rf"^{name} (.*)", page.read().decode(), re.M)[1])
+        text = page.read().decode()
+    return [float(re.search(rf"^{name} (.*)", text, re.M)[1]) for name in names]
+
+
+def metric(url, name):
+    return metrics(url, [name])[0]
 
 
 def commits(url):
