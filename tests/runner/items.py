@@ -20,6 +20,7 @@ class Item:
     cpu: float = 12
     is_idle: bool = False
     is_quiet: bool = False
+    is_alone: bool = False
     after: list = field(default_factory=list)  # the items that must end before it starts
 
     @property
@@ -68,11 +69,13 @@ def apply_schedule(source, items):
                     item.is_idle = True
                 case ["quiet"]:
                     item.is_quiet = True
+                case ["alone"]:
+                    item.is_alone = True
                 case ["after", name]:
                     item.after.append(items.setdefault(name, Item(name, item.suite)))
                 case _:
                     raise UsageError(
-                        f"tests/SCHEDULE: {pattern} needs idle, quiet or after ITEM")
+                        f"tests/SCHEDULE: {pattern} needs idle, quiet, alone or after ITEM")
 
 
 def select(source, build, arguments):

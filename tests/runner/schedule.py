@@ -50,6 +50,9 @@ class Queue:
 
     def __init__(self, items, jobs, processors):
         def rank(item):
+            # At the start, such an item need not wait for others to end.
+            if item.is_alone:
+                return 3, item.wall
             # The quiet items come first, while there are idle items to use the processor
             # time that they leave. They go by falling load, so that each fits into the room
             # that the one before it has left.
@@ -75,6 +78,8 @@ class Queue:
                    for other in self.running)
 
     def _has_room(self, item, busy):
+        if item.is_alone or any(other.is_alone for other in self.running):
+            return not self.running
         others = [other for other in self.running if other.is_idle == item.is_idle]
         if item.is_idle:
             return len(others) < self._processors
