@@ -6,7 +6,10 @@ load ../../arbiter/force
 load ../oidc
 
 setup() { oidc_setup; }
-teardown() { arbiter_teardown; }
+teardown() {
+    [ ! -e "$D/keycloak.log" ] || cat "$D/keycloak.log"
+    arbiter_teardown
+}
 
 # user NAME [GROUP]: print the JSON of a Keycloak user whose password is NAME.
 user() {
@@ -38,7 +41,7 @@ END
         >keycloak.log 2>&1 3>&- &
     pids+=("$!")
     until curl -sf -o /dev/null -m 60 --cacert tls.pem "$provider/realms/team"; do
-        ! gone "${pids[-1]}" && ((SECONDS < 900)) || { cat keycloak.log; return 1; }
+        ! gone "${pids[-1]}" && ((SECONDS < 900)) || return
         sleep 1
     done
 }
@@ -46,16 +49,26 @@ END
 # by NAME ARGUMENT...: run lockctl with the login of that person. All people share one host.
 by() { XDG_STATE_HOME=$D/$1 lockctl "${@:2}"; }
 
+# Keycloak 26.7 has a race. If a poll arrives after it has marked the code as accepted, but
+# before it has saved the session, it answers 500 and discards the code. Then only a new
+# login helps. Prints how often that has happened.
+discarded_codes() { grep -c 'Uncaught server error.*"clientSession" is null' keycloak.log || :; }
+
 # logs_in NAME accept|cancel: run `lockctl login`, and press that button in the browser.
 logs_in() {
-    local status=0
+    local status=0 discarded
+    discarded=$(discarded_codes)
     : >said
     XDG_STATE_HOME=$D/$1 lockctl login >>said 2>&1 3>&- &
     within 60 grep -q 'confirm the code' said &&
         "$HF_SRC/tests/oidc/browser" "$(grep -o 'https://.*' said)" "$1" "$2" || kill $!
     wait $! || status=$?
     cat said
-    return $status
+    if ((status == 69 && $(discarded_codes) > discarded)); then
+        logs_in "$@"
+    else
+        return $status
+    fi
 }
 
 @test "two people log in on one host and force a lock" {
