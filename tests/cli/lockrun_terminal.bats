@@ -179,6 +179,26 @@ END
     within 10 is_free
 }
 
+@test "after ^Z, lockrun does not stop before a command that is waiting for a processor" {
+    [ "$(id -u)" = 0 ] || skip 'needs root, to raise a priority again'
+    processors=$(taskset -cp $$)
+    types "taskset -cp ${processors##*[!0-9]} \$\$; sh -c 'echo \$\$ >busy; while :; do :; done' &"
+    within 10 test -s busy
+    pids+=("$(<busy)")
+    types 'lockrun --key t/n/k -- sh -c "echo \$\$ >up; while :; do :; done"'
+    within 10 test -s up
+    job=$(<up)
+    # Beside the busy loop, the job now runs only about once a second.
+    chrt --idle -p 0 "$job"
+    sleep 0.1
+    presses '\032'
+    sleep 0.3
+    ! grep -q Stopped screen || is_in_state "$job" T
+    chrt --other -p 0 "$job"
+    shows Stopped
+    is_in_state "$job" T
+}
+
 # stops_in_vfork [VARIABLE=VALUE]: press ^Z while the command waits in vfork, and check that
 # lockrun stops and that fg continues it. The variable is for tests/guardian/in_vfork.
 stops_in_vfork() {

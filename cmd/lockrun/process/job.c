@@ -552,6 +552,19 @@ static bool is_still_stopped(struct job *job)
 }
 
 /*
+ * Whether the command should stop but is blocked in the kernel. A command that
+ * only waits for a processor does not count, because it will stop by itself.
+ * Until then, it could still read what is typed at the shell's prompt.
+ */
+static bool is_unable_to_stop(const struct job *job)
+{
+    struct hf_proc_status about;
+
+    return proc_is_stopping(job->pid) && hf_proc_status(job->pid, &about) &&
+           about.state != 'R';
+}
+
+/*
  * Detects a stop that the kernel does not report. If the command has called
  * vfork(2) and the child was stopped before execve(), the command stays blocked
  * in vfork(2) and cannot stop. We check repeatedly, because the child can take
@@ -564,7 +577,7 @@ static void detect_unreported_stop(struct job *job, struct hf_time now)
     job->stop_check_at = HF_TIME_NEVER;
     if (job->is_stopped || job->has_ended || !tree_can_walk(&job->tree))
         return;
-    if (proc_is_stopping(job->pid))
+    if (is_unable_to_stop(job))
         job->is_stopped = job->must_stop_self = true;
     else if (!hf_time_reached(job->stop_until, now))
         job->stop_check_at = hf_time_add(now, STOP_CHECK_INTERVAL);
