@@ -180,7 +180,7 @@ END
 }
 
 @test "after ^Z, lockrun does not stop before a command that is waiting for a processor" {
-    [ "$(id -u)" = 0 ] || skip 'needs root, to raise a priority again'
+    chrt --idle 0 chrt --other 0 true 2>/dev/null || skip 'needs CAP_SYS_NICE, to raise a priority again'
     processors=$(taskset -cp $$)
     types "taskset -cp ${processors##*[!0-9]} \$\$; sh -c 'echo \$\$ >busy; while :; do :; done' &"
     within 10 test -s busy
