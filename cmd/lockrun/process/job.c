@@ -579,7 +579,8 @@ static void detect_unreported_stop(struct job *job, struct hf_time now)
         return;
     if (is_unable_to_stop(job))
         job->is_stopped = job->must_stop_self = true;
-    else if (!hf_time_reached(job->stop_until, now))
+    else if (!hf_time_reached(job->stop_until, now) ||
+             proc_is_stopping(job->pid))
         job->stop_check_at = hf_time_add(now, STOP_CHECK_INTERVAL);
 }
 
