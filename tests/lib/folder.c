@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <ftw.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@ char *folder_new(void)
 {
     const char *base = getenv("TMPDIR");
     struct timespec now;
+    char *parent;
     char *path;
 
     /*
@@ -25,11 +27,16 @@ char *folder_new(void)
      * create two directories in the same nanosecond.
      */
     clock_gettime(CLOCK_MONOTONIC, &now);
-    if (asprintf(&path, "%s/hf-test-%d-%lld%09ld",
+    if (asprintf(&parent, "%s/hf-test-%d-%lld%09ld",
                  base && *base ? base : "/tmp", (int)getpid(),
                  (long long)now.tv_sec, now.tv_nsec) < 0)
+        parent = NULL;
+    hf_assert(parent != NULL && mkdir(parent, 0700) == 0);
+    hf_assert(chmod(parent, 0755) == 0);
+    if (asprintf(&path, "%s/d", parent) < 0)
         path = NULL;
     hf_assert(path != NULL && mkdir(path, 0700) == 0);
+    free(parent);
     return path;
 }
 
@@ -42,10 +49,15 @@ static int remove_one(const char *path, const struct stat *about, int flag,
     return remove(path);
 }
 
-void folder_free(char *path)
+void folder_remove(const char *path)
 {
     if (nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
         fprintf(stderr, "cannot remove %s: %s\n", path, strerror(errno));
+}
+
+void folder_free(char *path)
+{
+    folder_remove(dirname(path));
     free(path);
 }
 

@@ -346,7 +346,7 @@ void lab_scribble(const char *path, off_t at, const void *bytes_, size_t size)
 
 void lab_remove_tree(const char *path)
 {
-    folder_free(strdup(path));
+    folder_remove(path);
 }
 
 unsigned int lab_count_files(const struct lab *lab, const char *part)
