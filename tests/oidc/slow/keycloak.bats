@@ -64,7 +64,7 @@ logs_in() {
         "$HF_SRC/tests/oidc/browser" "$(grep -o 'https://.*' said)" "$1" "$2" || kill $!
     wait $! || status=$?
     cat said
-    if ((status == 69 && $(discarded_codes) > discarded)); then
+    if ((status == 69 && $(discarded_codes) > discarded && discarded < 2)); then
         logs_in "$@"
     else
         return $status
