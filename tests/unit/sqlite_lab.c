@@ -344,11 +344,6 @@ void lab_scribble(const char *path, off_t at, const void *bytes_, size_t size)
     close(fd);
 }
 
-void lab_remove_tree(const char *path)
-{
-    folder_remove(path);
-}
-
 unsigned int lab_count_files(const struct lab *lab, const char *part)
 {
     DIR *folder = opendir(lab->folder);

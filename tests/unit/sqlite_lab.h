@@ -160,8 +160,6 @@ void lab_copy(const char *from, const char *to);
 void lab_put_back(const struct lab *lab, const char *suffix);
 /* Overwrite part of a file. A negative offset `at` counts from the end. */
 void lab_scribble(const char *path, off_t at, const void *bytes, size_t size);
-/* Remove the directory `path` and everything in it. */
-void lab_remove_tree(const char *path);
 /* The number of files in the store's directory whose name contains `part`. */
 unsigned int lab_count_files(const struct lab *lab, const char *part);
 

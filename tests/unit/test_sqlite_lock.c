@@ -545,7 +545,7 @@ static void a_session_folder_is_made_inside_the_store_lock_alone(void **state)
     struct lab *lab = *state;
 
     lab_close(lab_open(lab));
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     lab->fake.sys.lock = count_lock;
     folders.mkdir = lab->fake.sys.mkdir;
     folders.made = folders.made_outside = store_lock_takings = 0;

@@ -246,7 +246,7 @@ static void a_wiped_session_folder_frees_no_key(void **state)
     uint64_t before = lab_changed(lab, holder, "held");
     struct hf_store *other;
 
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     other = lab_open(lab);
     assert_false(lab_take(lab, other, "held", 0));
     /* The database is intact, so there is no grace period. */
@@ -270,7 +270,7 @@ static void the_holder_puts_its_session_file_back(void **state)
     assert_true(lab_take(lab, holder, "held", lease));
     before = lab_changed(lab, holder, "held");
     assert_int_equal(pwrite(fd, "client", 6, 0), 6);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     /*
      * The holder has created a new session file under the old descriptor
@@ -411,7 +411,7 @@ static void an_epoch_can_be_put_into_use_in_a_grace_period(void **state)
     (void)lab_hold(lab, slow, "unclaimed");
     assert_int_equal(lab_bring_epoch(lab, holder, 7), HF_OUTCOME_COMMITTED);
     assert_int_equal(unlink(lab->path), 0);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     assert_int_equal(lab_try_take(lab, holder, "free", 0, NULL, NULL),
                      HF_OUTCOME_FAILED);
@@ -444,7 +444,7 @@ static void check_epoch_after_all_is_lost(struct lab *lab, bool holder_is_first)
     assert_int_equal(lab_bring_epoch(lab, holder, 7), HF_OUTCOME_COMMITTED);
     sys_fake_pass(&lab->fake, hf_duration_ms(10));
     wipe_state(lab);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     if (!holder_is_first)
         lab_die(lab, find_all_lost, NULL);
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
@@ -486,7 +486,7 @@ static void a_store_wiped_wholly_is_found_in_living_processes(void **state)
     struct hf_store *other;
 
     wipe_state(lab);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     other = lab_open(lab);
     assert_int_equal(lab_try_take(lab, other, "held", 0, NULL, NULL),
                      HF_OUTCOME_FAILED);
@@ -504,7 +504,7 @@ static void there_is_no_grace_period_if_nothing_runs(void **state)
 
     lab_close(store);
     assert_int_equal(unlink(lab->path), 0);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     store = lab_open(lab);
     assert_true(lab_put(lab, store, "held", 0) > before);
     lab_close(store);
@@ -529,7 +529,7 @@ static void nobody_reclaims_after_the_end_of_the_lease(void **state)
 
     (void)lab_hold(lab, holder, "held");
     wipe_state(lab);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     (void)lab_revision(lab, other);
     sys_fake_pass(&lab->fake, hf_duration_ms(TTL_MS - 1));
     assert_int_equal(lab_try_take(lab, other, "free", 0, NULL, NULL),
@@ -591,7 +591,7 @@ static void no_key_is_handed_off_in_a_grace_period(void **state)
     put.lease = lab_hold(lab, holder, "waiting");
     (void)lab_hold(lab, slow, "unclaimed");
     assert_int_equal(unlink(lab->path), 0);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     hf_store_submit(holder, &request, lab->fake.steady);
     assert_ptr_equal(hf_store_next(holder, lab->fake.steady), &request);
     assert_int_equal(request.outcome, HF_OUTCOME_FAILED);

@@ -220,7 +220,7 @@ static void revisions_rise_after_a_power_cut_without_the_database(void **state)
     uint64_t before = job_alone(lab);
 
     assert_int_equal(unlink(lab->path), 0);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     reboot(lab);
     set_clock(lab, -10 * YEAR);
     lab->fake.wall_is_trusted = false;

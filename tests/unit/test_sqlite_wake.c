@@ -402,7 +402,7 @@ static void a_watch_outlives_the_loss_of_the_session_folder(void **state)
     uint64_t after = lab_put(lab, writer, "b", 0);
 
     watch(lab, waiter, &request, "a", after);
-    lab_remove_tree(lab_file(lab, ".run"));
+    folder_remove(lab_file(lab, ".run"));
     lab->fake.steady = waiter->ops->wake_at(waiter);
     assert_null(next(lab, waiter));
     (void)lab_put(lab, writer, "a", 0);
