@@ -434,6 +434,39 @@ static void a_late_holder_that_renews_after_half_a_repair_is_safe(void **state)
     walk(renew_after_cut_repair);
 }
 
+static void put_a_key(struct lab *lab, void *unused)
+{
+    (void)unused;
+    (void)lab_put(lab, lab_open(lab), "kept", 0);
+}
+
+/*
+ * The journal keeps pages of earlier transactions behind those of the last one,
+ * and only a random number in their checksums tells them apart. If a process
+ * and its child drew the same number, the rollback of the short transaction of
+ * a repair would also undo parts of the child's longer one.
+ */
+static bool cut_repair_after_fork(struct lab *lab, struct hf_store *store,
+                                  hf_lease_id lease, unsigned int n)
+{
+    bool was_cut;
+
+    (void)lease;
+    lab_die(lab, put_a_key, NULL);
+    sys_fake_pass(&lab->fake, hf_duration_ms(1000));
+    assert_int_equal(unlink(lab_file(lab, ".mark")), 0);
+    was_cut = cut_repair(lab, n);
+    assert_true(lab_exists(lab, store, "kept"));
+    assert_int_equal(lab_count_files(lab, "damaged"), 0);
+    return was_cut;
+}
+
+static void a_rollback_keeps_what_a_forked_process_has_committed(void **state)
+{
+    (void)state;
+    walk(cut_repair_after_fork);
+}
+
 /*
  * The state of a simulated outage, in which all system calls fail from the nth
  * one on. The outage ends when the handle releases the store lock.
@@ -702,6 +735,7 @@ int main(void)
         LAB_TEST(the_process_may_die_during_a_repair),
         LAB_TEST(an_interrupted_repair_keeps_the_proof_of_a_death),
         cmocka_unit_test(a_late_holder_that_renews_after_half_a_repair_is_safe),
+        cmocka_unit_test(a_rollback_keeps_what_a_forked_process_has_committed),
         cmocka_unit_test(
             a_put_that_cannot_be_undone_leaves_no_key_in_the_cache),
         cmocka_unit_test(a_key_whose_delete_cannot_be_undone_stays_safe),

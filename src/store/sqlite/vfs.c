@@ -424,6 +424,10 @@ bool hf_sqlite_connect(struct hf_sqlite *sq)
      * unregistered afterwards, because the connection keeps a pointer to it. */
     sqlite3_vfs_register(vfs, 1);
     hf_db_connect(&sq->db, sq->vfs_name);
+    /* Discard any earlier seed, which we may share with a parent or a sibling
+     * after a fork. The journal keeps pages of earlier transactions, and only a
+     * random number in their checksums keeps a rollback from restoring them. */
+    sqlite3_randomness(0, NULL);
     sqlite3_randomness(1, &ignored);
     sqlite3_vfs_unregister(vfs);
     return hf_db_ok(&sq->db);
