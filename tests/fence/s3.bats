@@ -225,6 +225,23 @@ END
 }
 dropped() { [ "$(requests dropped)" = 1 ]; }
 
+@test "a put that was under way does not overwrite what a newer holder has created or changed" {
+    local newer
+    stub fail-put=1:hold,3:hold
+    # The first round finds no object, and so has another condition than the second.
+    for newer in 8 10; do
+        rm -f held go
+        put late s3://fence/o -t $((newer - 1)) 3>&- &
+        wait_for test -e held
+        expect 0 put "from $newer" s3://fence/o -t $newer
+        touch go
+        wait $! && status=0 || status=$?
+        [ $status = 80 ]
+        [ "$(get s3://fence/o)" = "from $newer" ]
+        [ "$(token_of s3://fence/o)" = $newer ]
+    done
+}
+
 @test "if the result of a write cannot be determined, it is reported as unknown" {
     stub fail-put=all:500
     expect 86 put one s3://fence/o -t 7
