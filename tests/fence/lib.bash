@@ -52,9 +52,8 @@ each_row() {
     while IFS= read -r line; do
         # This split may drop blanks and empty fields, which is why COMMAND also gets REST.
         IFS=$'\t' read -r -a fields <<<"$line"
-        "$@" "${fields[0]}" "${line#*$'\t'}" "${fields[@]}" || {
-            printf 'row: %s\n' "$line"
-            return 1
-        }
+        # Name the row first: before `||`, only the last check of COMMAND would count.
+        printf 'row: %s\n' "$line"
+        "$@" "${fields[0]}" "${line#*$'\t'}" "${fields[@]}"
     done <"$HF_SRC/tests/fence/$file"
 }
