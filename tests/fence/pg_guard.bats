@@ -130,7 +130,9 @@ rule_row() {
 each_level() {
     local level
     for level in 'READ COMMITTED' 'REPEATABLE READ' SERIALIZABLE; do
-        "$@" "$level" || { echo "at $level"; return 1; }
+        # Name the level first: before `||`, only the last check of the function would count.
+        echo "at $level"
+        "$@" "$level"
     done
 }
 
@@ -140,7 +142,7 @@ overtaken() {
     session "A$name"
     ask "A$name" "BEGIN ISOLATION LEVEL $level; SELECT count(*) FROM t;"
     [ "$heard" = 0 ]
-    with_token 60 new sql -c "INSERT INTO t VALUES (1, 'new')"
+    sql -c "BEGIN; $(guard 60 new) INSERT INTO t VALUES (1, 'new'); COMMIT"
     ask "A$name" "SELECT holdfast.guard('t/n/k', 50, 'old');"
     case $level in
     'READ COMMITTED') [ "$heard" = 'ERROR:  LK001' ] ;;
@@ -167,6 +169,7 @@ waits() {
     session "A$name"
     session "B$name"
     session "C$name"
+    sql -c "$(guard 5 a)"
     ask "A$name" "BEGIN ISOLATION LEVEL $level; $(guard 5 a) INSERT INTO t VALUES (1, 'a');"
     say "B$name" "BEGIN ISOLATION LEVEL $level; $(guard 6 b)"
     blocked
