@@ -301,6 +301,13 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     [ ! -e "$T/ran" ]
 }
 
+@test "a claim does not end a transaction with its own token" {
+    open_transaction 5
+    expect_state LK009 -c "SELECT holdfast.claim('t/n/k', 5, 'g5')"
+    ask A 'COMMIT;'
+    [ "$(counter)" = 0 ]
+}
+
 @test "a claim does not end a transaction of another key with the same hash" {
     IFS='|' read -r one two < <(admin -c "SELECT min(k), max(k) FROM (SELECT 't/n/' || i AS k
         FROM generate_series(1, 300000) i) keys GROUP BY hashtext(k) HAVING count(*) > 1 LIMIT 1")

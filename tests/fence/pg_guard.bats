@@ -123,6 +123,10 @@ rule_row() {
         -c 'SHOW synchronous_commit' -c 'COMMIT' -c 'BEGIN' -c "$(guard 5 a)" \
         -c 'SHOW synchronous_commit' -c 'COMMIT'
     [ "$(paste -sd, <<<"$output")" = ,on,,off ]
+    # With "local", a failover to a synchronous standby could lose the mark.
+    run sql -c 'SET synchronous_commit = local' -c 'BEGIN' -c "$(guard 6 a)" \
+        -c 'SHOW synchronous_commit'
+    [ "$(paste -sd, <<<"$output")" = ,on ]
 }
 
 # ---- isolation ---------------------------------------------------------------------
@@ -417,12 +421,13 @@ S
     # The writer creates its own objects with the same names as those that the guard uses.
     # They must not affect the guard.
     sql -c 'CREATE SCHEMA evil' \
-        -c 'CREATE FUNCTION evil.yes(bigint, bigint) RETURNS bool LANGUAGE sql AS $$ SELECT false $$' \
-        -c 'CREATE OPERATOR evil.> (FUNCTION = evil.yes, LEFTARG = bigint, RIGHTARG = bigint)' \
+        -c 'CREATE FUNCTION evil.yes(bigint, bigint) RETURNS bool LANGUAGE sql AS $$ SELECT true $$' \
+        -c 'CREATE OPERATOR evil.= (FUNCTION = evil.yes, LEFTARG = bigint, RIGHTARG = bigint)' \
         -c 'CREATE TEMP TABLE mark (key text, token bigint, grant_id text)'
     export PGOPTIONS='-c search_path=evil,pg_catalog'
-    expect_state LK001 -c "CREATE TEMP TABLE mark (key text, token bigint)" -c "$(guard 6 new)"
-    PGOPTIONS="$PGOPTIONS -c holdfast.token=6 -c holdfast.grant_id=new" \
+    expect_state LK001 -c "CREATE TEMP TABLE mark (key text, token bigint)" \
+        -c "SELECT holdfast.guard('t/n/k', 6, 'newer')"
+    PGOPTIONS="$PGOPTIONS -c holdfast.token=6 -c holdfast.grant_id=newer" \
         expect_state LK001 -c "INSERT INTO public.t VALUES (2, 'x')"
 }
 

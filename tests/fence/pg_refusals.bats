@@ -126,3 +126,95 @@ overtaken_by() {
     overtaken_by 8 "SELECT holdfast.try_claim('k', 7, 'a');"
     [ "$heard" = 'ERROR:  LK001' ]
 }
+
+@test "a session id is compared again after the wait for the same token" {
+    T=$BATS_TEST_TMPDIR
+    session A
+    session B
+    overtaken_by 5 "SELECT holdfast.guard('k', 5, 'a');"
+    [ "$heard" = 'ERROR:  LK002' ]
+    overtaken_by 6 "SELECT holdfast.try_claim('k', 6, 'a');"
+    [ "$heard" = 'ERROR:  LK002' ]
+}
+
+@test "bump waits for the transactions that it makes stale" {
+    T=$BATS_TEST_TMPDIR
+    sql -c "SELECT holdfast.guard('k', 5, 'b')"
+    session A
+    session B
+    overtaken_by 5 "SELECT holdfast.bump('k', 9);"
+    [ "$heard" = 8 ]
+}
+
+@test "the transaction that a claim leaves does not pass to a higher token" {
+    states <<'END'
+00000 SELECT holdfast.claim('k', 5, 'a')
+00000 SELECT holdfast.guard('k', 6, 'b', true)
+LK003 SELECT holdfast.guard('k', 6, 'b', true)
+END
+}
+
+@test "a strict table refuses a second transaction of the same connection" {
+    sql -c 'CREATE TABLE t ()' -c "SELECT holdfast.attach('t', 'k', true)"
+    PGOPTIONS='-c holdfast.token=5' states <<'END'
+00000 DELETE FROM t
+LK003 DELETE FROM t
+END
+}
+
+@test "the mark of one key is neither used nor changed for another" {
+    states <<'END'
+00000 SELECT holdfast.claim('other', 5, 'a')
+00000 SELECT holdfast.claim('low', 2, 'a')
+LK001 SELECT holdfast.guard('low', 1, 'a')
+00000 SELECT holdfast.guard('k', 3, 'a')
+00000 SELECT holdfast.guard('k', 6, 'a')
+LK001 SELECT holdfast.guard('k', 5, 'a')
+LK001 SELECT holdfast.guard('other', 5, 'a'), holdfast.guard('k', 5, 'a')
+00000 SELECT holdfast.guard('low', 2, 'a', true)
+00000 SET default_transaction_isolation = 'REPEATABLE READ'
+LK001 SELECT holdfast.guard('k', 5, 'a')
+END
+    [ "$(sql -c 'SELECT key, token, is_unused FROM holdfast.mark ORDER BY key' | xargs)" = \
+        'k|6|f low|2|f other|5|t' ]
+}
+
+@test "forget and detach leave other tables in the list of guarded ones" {
+    sql -c 'CREATE TABLE a (); CREATE TABLE b (); CREATE TABLE c ()' \
+        -c "SELECT holdfast.attach(t, 'k') FROM unnest('{a,b,c}'::regclass[]) t" \
+        -c "SELECT holdfast.forget('public.a'), holdfast.detach('b')"
+    [ "$(sql -c 'SELECT name FROM holdfast.expected')" = public.c ]
+}
+
+# Otherwise a caller could have its own operators or types used with the rights of the owner.
+# The two exceptions are called only by other functions, and keep their path and rights.
+@test "every function sets a search path that its caller cannot add to" {
+    [ "$(sql -c "SELECT proname, prosecdef FROM pg_proc
+        WHERE pronamespace = 'holdfast'::regnamespace
+            AND ('search_path=pg_catalog, pg_temp' = ANY (proconfig)) IS NOT TRUE
+        ORDER BY proname" | xargs)" = 'pass|f warn_if_alone|f' ]
+}
+
+# ---- which sessions a claim may end ---------------------------------------------------
+
+@test "only a lower token of this key in this database makes a session an older one" {
+    T=$BATS_TEST_TMPDIR
+    sql -c "SELECT holdfast.claim('other', 9)"
+    name=$(sql -c "SELECT holdfast.session_name('k', NULL)")
+    PGAPPNAME=${name}4 session A
+    PGAPPNAME=${name}5 session B
+    PGAPPNAME=${name}3 PGDATABASE=postgres session C
+    for s in A B C; do ask $s 'BEGIN;'; done
+    [ "$(sql -c "SELECT token FROM holdfast.older_sessions('k', 5)")" = 4 ]
+}
+
+@test "the lock of a key proves no token if it is exclusive, or in another database" {
+    T=$BATS_TEST_TMPDIR
+    sql -c "SELECT holdfast.claim('k', 5)"
+    PGDATABASE=postgres session A
+    ask A "BEGIN; SELECT pg_advisory_xact_lock_shared(1212565324, hashtext('k'));"
+    # This is the lock of the first transaction of another key with the same hash.
+    session B
+    ask B "BEGIN; SELECT pg_backend_pid() FROM pg_advisory_xact_lock(1212565324, hashtext('k'));"
+    [ "$(sql -c "SELECT pid, token FROM holdfast.blockers('k')")" = "$heard|" ]
+}
