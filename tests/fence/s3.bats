@@ -550,6 +550,42 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
     expect 0 put 0.7.9 s3://fence/o -t 9
 }
 
+@test "a claim that was under way does not overwrite a newer one" {
+    local newer
+    stub fail-put=1:hold,3:hold
+    # The first round finds no claim object, and so has another condition than the second.
+    for newer in 8 10; do
+        rm -f held go
+        get s3://fence/o -t $((newer - 1)) 3>&- &
+        wait_for test -e held
+        expect 65 get s3://fence/o -t $newer
+        touch go
+        wait $! && status=0 || status=$?
+        [ $status = 80 ]
+        [ "$(token_of s3://fence/.o.fence)" = $newer ]
+    done
+}
+
+@test "get prints only the version that it has checked and claimed" {
+    stub fail-put=2:hold
+    expect 0 put one s3://fence/o -t 7
+    get s3://fence/o -t 8 >read 3>&- &
+    wait_for test -e held
+    expect 0 put two s3://fence/o -t 9
+    touch go
+    wait $! && status=0 || status=$?
+    [ $status = 80 ]
+    [ ! -s read ]
+}
+
+@test "neither a guard nor a claim replaces an object without a mark" {
+    stub drop-meta
+    expect 0 put data s3://fence/.o.fence -t 7
+    expect 84 lockfence s3 guard s3://fence/.o.fence -t 8
+    expect 84 get s3://fence/o -t 8
+    [ "$(get s3://fence/.o.fence)" = data ]
+}
+
 @test "a put that may still arrive after a claim is reported as unknown, not as refused" {
     stub fail-put=2:hold-500
     expect 0 put one s3://fence/o -t 6
