@@ -714,6 +714,22 @@ static void without_tmpfile_old_temporary_files_are_removed(void **state)
     leave(&fixture);
 }
 
+static void a_pipe_named_like_a_temporary_file_blocks_no_write(void **state)
+{
+    struct fixture fixture;
+    struct hf_error error;
+    char path[4200];
+
+    (void)state;
+    enter(&fixture);
+    fixture.fake.sys.open = open_without_tmpfile;
+    snprintf(path, sizeof(path), "%s/.f.fence.new-0", fixture.folder);
+    assert_int_equal(mkfifo(path, 0600), 0);
+    assert_int_equal(put(&fixture, REPLACE, 5, "a", "one", &error), 0);
+    expect_tidy(&fixture);
+    leave(&fixture);
+}
+
 /* Simulates another writer that removes a temporary file at once. */
 static int open_and_remove(struct hf_sys *sys, int dir, const char *path,
                            int flags, mode_t mode)
@@ -760,6 +776,7 @@ int main(void)
         cmocka_unit_test(a_file_put_there_by_others_is_noticed),
         cmocka_unit_test(a_file_whose_attributes_cannot_be_copied_stays),
         cmocka_unit_test(without_tmpfile_old_temporary_files_are_removed),
+        cmocka_unit_test(a_pipe_named_like_a_temporary_file_blocks_no_write),
         cmocka_unit_test(a_removed_temporary_file_does_not_raise_the_mark),
     };
 

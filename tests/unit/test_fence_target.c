@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -128,6 +129,44 @@ static void the_file_is_checked_again_at_the_commit(void **state)
     assert_int_equal(commit(), HF_ERR_DENIED);
 }
 
+static void a_symlink_that_appears_before_the_commit_is_refused(void **state)
+{
+    (void)state;
+    stage();
+    assert_int_equal(rename("f", "victim"), 0);
+    assert_int_equal(symlink("victim", "f"), 0);
+    assert_int_equal(commit(), HF_ERR_UNFENCED);
+}
+
+/* Puts a symlink in the place of "f", for the moment in which it is opened. */
+static int open_as_symlink(struct hf_sys *sys, int dir, const char *path,
+                           int flags, mode_t mode)
+{
+    int fd;
+
+    if (strcmp(path, "f") != 0)
+        return fake.real.open(sys, dir, path, flags, mode);
+    /* A pipe could be put there as well, and must not block the open. */
+    assert_true(flags & O_NONBLOCK);
+    assert_int_equal(rename("f", "victim"), 0);
+    assert_int_equal(symlink("victim", "f"), 0);
+    fd = fake.real.open(sys, dir, path, flags, mode);
+    assert_int_equal(rename("victim", "f"), 0);
+    return fd;
+}
+
+static void a_symlink_that_appears_after_all_checks_is_refused(void **state)
+{
+    (void)state;
+    fake.sys.open = open_as_symlink;
+    assert_int_equal(get(), HF_ERR_UNAVAILABLE);
+    stage();
+    assert_int_not_equal(commit(), HF_ERR_OK);
+    stage();
+    assert_int_equal(hf_fence_file_commit(&file, &holder, true, &error),
+                     HF_ERR_UNAVAILABLE);
+}
+
 static void a_read_only_file_is_refused_before_its_mark_is_made(void **state)
 {
     (void)state;
@@ -230,6 +269,64 @@ static void a_mark_with_a_second_name_is_refused(void **state)
     assert_int_equal(commit(), HF_ERR_UNFENCED);
 }
 
+static void an_append_is_not_undone_through_a_symlink(void **state)
+{
+    char members[200];
+    struct stat found;
+
+    (void)state;
+    create("f", "half", 4);
+    assert_int_equal(stat("f", &found), 0);
+    snprintf(members, sizeof(members),
+             VALID ",'inode':'%llu','is_appending':true,'append_to':8",
+             (unsigned long long)found.st_ino);
+    assert_int_equal(try_mark(1, members, -1), HF_ERR_OK);
+    fake.sys.open = open_as_symlink;
+    assert_int_equal(get(), HF_ERR_UNAVAILABLE);
+    assert_int_equal(stat("f", &found), 0);
+    assert_int_equal(found.st_size, 4);
+}
+
+static int link_mark_and_open(struct hf_sys *sys, int dir, const char *path,
+                              int flags, mode_t mode)
+{
+    if (flags & O_CREAT)
+        assert_int_equal(symlink("victim", ".f.fence"), 0);
+    return fake.real.open(sys, dir, path, flags, mode);
+}
+
+static void a_mark_is_not_created_through_a_symlink(void **state)
+{
+    (void)state;
+    stage();
+    fake.sys.open = link_mark_and_open;
+    assert_int_equal(commit(), HF_ERR_UNFENCED);
+    assert_int_equal(access("victim", F_OK), -1);
+}
+
+static int lock_without_waiting(struct hf_sys *sys, int fd,
+                                enum hf_lock_mode mode,
+                                struct hf_duration limit)
+{
+    (void)limit;
+    return fake.real.lock(sys, fd, mode, hf_duration_ms(0));
+}
+
+/* Only an exclusive lock is kept out by a shared one. */
+static void the_lock_of_a_mark_is_exclusive(void **state)
+{
+    int other = open(".f.fence", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+    (void)state;
+    assert_int_equal(flock(other, LOCK_SH), 0);
+    fake.sys.lock = lock_without_waiting;
+    stage();
+    assert_int_equal(commit(), HF_ERR_UNAVAILABLE);
+    assert_int_equal(get(), HF_ERR_UNAVAILABLE);
+    close(other);
+    assert_int_equal(get(), HF_ERR_OK);
+}
+
 static int replace_mark_and_lock(struct hf_sys *sys, int fd,
                                  enum hf_lock_mode mode,
                                  struct hf_duration limit)
@@ -273,6 +370,8 @@ int main(void)
         TEST(a_name_must_leave_room_for_its_own_mark),
         TEST(only_a_regular_file_with_one_name_is_fenced),
         TEST(the_file_is_checked_again_at_the_commit),
+        TEST(a_symlink_that_appears_before_the_commit_is_refused),
+        TEST(a_symlink_that_appears_after_all_checks_is_refused),
         TEST(a_read_only_file_is_refused_before_its_mark_is_made),
         TEST(a_file_on_a_network_is_not_claimed),
         TEST(a_stale_token_is_refused_without_a_commit),
@@ -280,6 +379,9 @@ int main(void)
         TEST(a_mark_that_ends_in_its_checksum_is_refused),
         TEST(a_correct_checksum_does_not_excuse_wrong_members),
         TEST(a_mark_with_a_second_name_is_refused),
+        TEST(an_append_is_not_undone_through_a_symlink),
+        TEST(a_mark_is_not_created_through_a_symlink),
+        TEST(the_lock_of_a_mark_is_exclusive),
         TEST(a_mark_that_was_replaced_before_the_lock_is_read_anew),
         TEST(a_mark_is_not_confused_with_one_on_another_device),
     };
