@@ -28,7 +28,7 @@ race() {
         hosts+=($!)
     done
     for i in "${hosts[@]}"; do wait "$i" && echo 0 || echo $?; done >statuses
-    lacks statuses '^([1-68-9]|7[^7])' >&2
+    lacks statuses '^([1-68-9]|7[^7])' >&2 || return
     grep -c '^0' statuses
 }
 
