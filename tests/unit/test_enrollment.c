@@ -15,8 +15,42 @@
 enum { ISSUED_MS = 500, EXPIRES_MS = 100000, TOKEN_LASTS_MS = 1000000 };
 
 static struct load load;
+/* A second arbiter on the same store. */
+static struct load other;
 static struct hf_request request;
 static struct hf_enrollment_in *const in = &request.in.enrollment;
+
+static const struct hf_store_ops *real_ops;
+/* If set, this is called once, just before the next write of `load`. */
+static void (*before_write)(void);
+/* A request that `other` submits between a read and a write of `load`. */
+static struct hf_request rival;
+
+static void submit(struct hf_store *store, struct hf_store_request *sent,
+                   struct hf_time now)
+{
+    void (*interfere)(void) = before_write;
+
+    if (interfere && sent->kind == HF_STORE_TXN &&
+        sent->branches->condition_count > 0) {
+        before_write = NULL;
+        interfere();
+    }
+    real_ops->submit(store, sent, now);
+}
+
+/* Write a record past both arbiters. */
+static void set_record(const char *path, const char *value)
+{
+    struct hf_txn txn = {0};
+
+    hf_txn_begin(&txn);
+    hf_txn_put(&txn, HF_THEN, path, value, strlen(value), 0);
+    real_ops->submit(other.store, &txn.send.store, other.now);
+    assert_ptr_equal(hf_store_next(other.store, other.now), &txn.send.store);
+    assert_int_equal(txn.send.store.outcome, HF_OUTCOME_COMMITTED);
+    hf_store_request_clear(&txn.send.store);
+}
 
 /* Begin `request` anew, for web1 and the join token with this id. */
 static void begin(enum hf_request_kind kind, const char *token)
@@ -35,6 +69,13 @@ static void begin(enum hf_request_kind kind, const char *token)
     snprintf(in->host.token, sizeof(in->host.token), "%s", token);
 }
 
+/* Begin the enrollment of the new host web2. */
+static void begin_web2(const char *token)
+{
+    begin(HF_REQUEST_HOST_ENROLL, token);
+    snprintf(in->host.name, sizeof(in->host.name), "web2");
+}
+
 static void create_token(const char *id, bool replaces)
 {
     begin(HF_REQUEST_JOIN_TOKEN_CREATE, id);
@@ -49,8 +90,18 @@ static void set_clock(int64_t ms)
 
 static int set_up(void **state)
 {
+    static struct hf_store_ops ops;
+
     (void)state;
     load_open_arbiter(&load);
+    other = load;
+    other.store = hf_sim_open(load.world);
+    other.core = hf_core_new(&load.core->options, &load.classes);
+    real_ops = load.store->ops;
+    ops = *real_ops;
+    ops.submit = submit;
+    load.store->ops = &ops;
+    before_write = NULL;
     create_token("first", false);
     begin(HF_REQUEST_HOST_ENROLL, "first");
     assert_answered(HF_ANSWER_DONE);
@@ -60,6 +111,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
+    (void)load_weigh(&other);
     load_close(&load);
     hf_request_clear(&request);
     return 0;
@@ -83,6 +135,9 @@ static void only_the_same_valid_host_repeats_an_enrollment(void **state)
     assert_answered(HF_ANSWER_DONE);
     begin(HF_REQUEST_HOST_ENROLL, "first");
     in->host.public_key[0]++;
+    assert_refused("make another");
+    begin(HF_REQUEST_HOST_ENROLL, "first");
+    in->host.public_key[HF_PUBLIC_KEY_SIZE - 1]++;
     assert_refused("make another");
     begin(HF_REQUEST_HOST_ENROLL, "first");
     in->revoked_ms = ISSUED_MS;
@@ -177,6 +232,148 @@ static void a_token_is_judged_by_the_stored_epoch(void **state)
     assert_int_equal(load.core->seal.epoch, epoch);
 }
 
+/* A newer version may have put a restriction into the unknown member. */
+static void a_token_with_an_unknown_member_enrolls_nobody(void **state)
+{
+    struct hf_value value = {0};
+    char text[1024];
+
+    (void)state;
+    begin_web2("second");
+    in->token.epoch = load.core->seal.epoch;
+    in->token.expires_ms = TOKEN_LASTS_MS;
+    assert_int_equal(hf_value_encode(hf_join_token_fields, &in->token,
+                                     HF_STORE_VALUE_BYTES_MAX, &value),
+                     HF_ERR_OK);
+    snprintf(text, sizeof(text), "{\"only_from\":\"a\",\"hash\":\"01%062d\",%s",
+             0, value.text + 1);
+    set_record(HF_PATH_ROOT "enrollment/token/second", text);
+    assert_refused("too new");
+    snprintf(text, sizeof(text), "{\"hash\":\"01%062d\",%s", 0, value.text + 1);
+    set_record(HF_PATH_ROOT "enrollment/token/second", text);
+    hf_value_clear(&value);
+    begin_web2("second");
+    assert_answered(HF_ANSWER_DONE);
+}
+
+/* ---- changes of the store between the read and the write ----------------- */
+
+static void submit_rival(void)
+{
+    other.wall = load.wall;
+    load_ask(&other, &rival);
+    assert_int_equal(rival.answer, HF_ANSWER_DONE);
+    hf_request_clear(&rival);
+}
+
+/* Keep `request`, which was only begun, to overtake the next write. */
+static void make_rival(void)
+{
+    rival = request;
+    before_write = submit_rival;
+}
+
+static void a_use_of_a_token_is_spent_once(void **state)
+{
+    (void)state;
+    create_token("second", false);
+    begin_web2("second");
+    snprintf(in->host.name, sizeof(in->host.name), "web3");
+    make_rival();
+    begin_web2("second");
+    assert_refused("is used-up");
+}
+
+static void
+an_enrollment_does_not_undo_the_revocation_of_its_token(void **state)
+{
+    (void)state;
+    create_token("second", false);
+    begin(HF_REQUEST_JOIN_TOKEN_REVOKE, "second");
+    make_rival();
+    begin_web2("second");
+    assert_refused("is revoked");
+}
+
+static void two_tokens_do_not_give_one_name_to_two_keys(void **state)
+{
+    (void)state;
+    create_token("second", false);
+    create_token("third", false);
+    begin_web2("second");
+    in->host.public_key[0]++;
+    make_rival();
+    begin_web2("third");
+    assert_refused("is taken");
+}
+
+static void a_renewal_does_not_undo_a_replacement(void **state)
+{
+    (void)state;
+    create_token("second", true);
+    set_clock(2000);
+    begin(HF_REQUEST_HOST_ENROLL, "second");
+    in->host.public_key[0]++;
+    make_rival();
+    begin(HF_REQUEST_HOST_RENEW, "");
+    in->host.expires_ms = 2 * EXPIRES_MS;
+    assert_refused("another key");
+}
+
+static void a_name_that_was_just_taken_again_is_not_swept(void **state)
+{
+    const int64_t later_ms = INT64_C(40) * 86400000;
+
+    (void)state;
+    set_clock(later_ms);
+    begin(HF_REQUEST_HOST_RECORD, "");
+    in->host.issued_ms = later_ms;
+    in->host.expires_ms = later_ms + EXPIRES_MS;
+    make_rival();
+    /* A write that is not about web1 is to delete its old record. */
+    begin(HF_REQUEST_JOIN_TOKEN_CREATE, "second");
+    in->host.name[0] = '\0';
+    assert_answered(HF_ANSWER_DONE);
+    begin(HF_REQUEST_HOST_ENROLL, "second");
+    in->host.public_key[0]++;
+    assert_refused("is taken");
+}
+
+static void damage_epoch(void)
+{
+    set_record(HF_PATH_ROOT "epoch", "damaged");
+}
+
+static void an_enrollment_needs_the_epoch_that_it_has_read(void **state)
+{
+    (void)state;
+    create_token("second", false);
+    before_write = damage_epoch;
+    begin_web2("second");
+    assert_refused("epoch");
+}
+
+static void replace_store(void)
+{
+    struct hf_sim_snapshot *snapshot = hf_sim_snapshot_take(load.world);
+
+    hf_sim_snapshot_restore(load.world, snapshot, HF_SIM_RESTORE_NEW_LIFE);
+    hf_sim_snapshot_free(snapshot);
+    /* As on etcd, a restore seals the store. */
+    load.core->options.traits.keeps_epoch = false;
+    load.core->options.traits.local = false;
+}
+
+static void an_enrollment_is_not_written_to_a_restored_store(void **state)
+{
+    (void)state;
+    create_token("second", false);
+    before_write = replace_store;
+    begin_web2("second");
+    assert_refused("");
+    assert_int_equal(request.error.code, HF_ERR_SEALED);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -189,6 +386,14 @@ int main(void)
         TEST(only_a_newer_certificate_is_recorded),
         TEST(an_enrollment_needs_an_arbiter_and_an_open_store),
         TEST(a_token_is_judged_by_the_stored_epoch),
+        TEST(a_token_with_an_unknown_member_enrolls_nobody),
+        TEST(a_use_of_a_token_is_spent_once),
+        TEST(an_enrollment_does_not_undo_the_revocation_of_its_token),
+        TEST(two_tokens_do_not_give_one_name_to_two_keys),
+        TEST(a_renewal_does_not_undo_a_replacement),
+        TEST(a_name_that_was_just_taken_again_is_not_swept),
+        TEST(an_enrollment_needs_the_epoch_that_it_has_read),
+        TEST(an_enrollment_is_not_written_to_a_restored_store),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
