@@ -326,6 +326,73 @@ static void readers_change_nothing(void **state)
     assert_int_equal(status_of(HF_REQUEST_ACQUIRE), 401);
 }
 
+/*
+ * These lists repeat columns of request.def on purpose, so that a mistake in
+ * one of its rows is noticed. Each ends with HF_REQUEST_COUNT.
+ */
+static const enum hf_request_kind for_root[] = {HF_REQUEST_EPOCH_ADVANCE,
+                                                HF_REQUEST_MAP_MOVE,
+                                                HF_REQUEST_JOB_EXPORT,
+                                                HF_REQUEST_JOB_IMPORT,
+                                                HF_REQUEST_POLICY_APPLY,
+                                                HF_REQUEST_REVOKE,
+                                                HF_REQUEST_COPIER,
+                                                HF_REQUEST_NOTIFIER,
+                                                HF_REQUEST_NOTIFY_LOG_PUT,
+                                                HF_REQUEST_NOTIFY_LOG_SHOW,
+                                                HF_REQUEST_JOIN_TOKEN_CREATE,
+                                                HF_REQUEST_JOIN_TOKEN_REVOKE,
+                                                HF_REQUEST_JOIN_TOKEN_LIST,
+                                                HF_REQUEST_HOST_RECORD,
+                                                HF_REQUEST_COUNT};
+static const enum hf_request_kind for_persons[] = {
+    HF_REQUEST_FORGET, HF_REQUEST_FORCE, HF_REQUEST_APPROVE,
+    HF_REQUEST_FREEZE, HF_REQUEST_THAW,  HF_REQUEST_HOST_LIST,
+    HF_REQUEST_COUNT};
+static const enum hf_request_kind not_for_readers[] = {
+    HF_REQUEST_SESSION_OPEN, HF_REQUEST_JOB,         HF_REQUEST_ACQUIRE,
+    HF_REQUEST_WITHDRAW,     HF_REQUEST_NOT_STARTED, HF_REQUEST_EXPECT,
+    HF_REQUEST_FORGET,       HF_REQUEST_CRON_SYNC,   HF_REQUEST_OUTPUT_PUT,
+    HF_REQUEST_FORCE,        HF_REQUEST_APPROVE,     HF_REQUEST_FREEZE,
+    HF_REQUEST_THAW,         HF_REQUEST_HOST_ENROLL, HF_REQUEST_HOST_RENEW,
+    HF_REQUEST_COUNT};
+
+static bool is_among(const enum hf_request_kind *list,
+                     enum hf_request_kind kind)
+{
+    while (*list != kind && *list != HF_REQUEST_COUNT)
+        list++;
+    return *list == kind;
+}
+
+static void check_sender(enum hf_request_kind kind, const char *who,
+                         bool is_refused)
+{
+    int status = status_of(kind);
+
+    if (is_refused ? status != 401 && status != 403 : status != 0)
+        fail_msg("%s from %s: status %d", hf_request_name(kind), who, status);
+}
+
+static void each_request_is_only_for_its_senders(void **state)
+{
+    (void)state;
+    for (int i = 0; i < HF_REQUEST_COUNT; i++) {
+        enum hf_request_kind kind = (enum hf_request_kind)i;
+        bool needs_root = is_among(for_root, kind);
+
+        connect_as(certificate("operator"), "");
+        check_sender(kind, "an operator", needs_root);
+        connect_as(certificate("reader"), "");
+        check_sender(kind, "a reader",
+                     needs_root || is_among(not_for_readers, kind));
+        connect_as(no_certificate, TOKEN);
+        check_sender(kind, "a pod", needs_root || is_among(for_persons, kind));
+        connect_as(no_certificate, "");
+        check_sender(kind, "a stranger", kind != HF_REQUEST_HOST_ENROLL);
+    }
+}
+
 static void only_a_proxy_forwards_and_it_must(void **state)
 {
     (void)state;
@@ -550,6 +617,18 @@ static void a_revocation_reaches_an_enrollment_in_progress(void **state)
     assert_int_equal(request.answer, HF_ANSWER_FAILED);
 }
 
+static void a_revocation_covers_its_own_second_and_no_later_one(void **state)
+{
+    (void)state;
+    for (int ms = 0; ms < 1000; ms += 999) {
+        revoke_at("cert:web1", NOW_MS + ms, true);
+        peer.issued = NOW_S;
+        assert_int_equal(status_of(HF_REQUEST_LIST), 403);
+        peer.issued = NOW_S + 1;
+        assert_int_equal(status_of(HF_REQUEST_LIST), 0);
+    }
+}
+
 static void a_revocation_ends_only_with_its_certificates(void **state)
 {
     struct hf_revocation found;
@@ -598,6 +677,7 @@ int main(void)
         TEST(a_client_needs_a_whole_name),
         TEST(only_root_and_the_arbiter_are_root),
         TEST(readers_change_nothing),
+        TEST(each_request_is_only_for_its_senders),
         TEST(only_a_proxy_forwards_and_it_must),
         TEST(a_token_counts_only_over_tls_without_a_certificate),
         TEST(only_the_same_good_token_is_remembered_briefly),
@@ -608,6 +688,7 @@ int main(void)
         TEST(only_a_valid_certificate_of_a_host_is_renewed),
         TEST(a_host_has_a_name_and_a_lifetime),
         TEST(a_revocation_reaches_an_enrollment_in_progress),
+        TEST(a_revocation_covers_its_own_second_and_no_later_one),
         TEST(a_revocation_ends_only_with_its_certificates),
         TEST(a_stored_revocation_is_kept_until_it_ends),
     };
