@@ -97,6 +97,29 @@ static const struct hf_op *as(struct hf_caller caller)
     return &op;
 }
 
+static void a_session_needs_all_of_its_id_its_secret_and_the_key(void **state)
+{
+    (void)state;
+    begin(HF_REQUEST_SESSION_OPEN, WEB, "");
+    memset(request.secret, 7, HF_SECRET_SIZE);
+    assert_answered(HF_ANSWER_DONE);
+    for (char *digit = request.session.id; *digit; digit++) {
+        char right = *digit;
+
+        *digit = right == '0' ? '1' : '0';
+        assert_false(hf_core_has_session(load.core, &request));
+        *digit = right;
+    }
+    for (size_t i = 0; i < HF_SECRET_SIZE; i++) {
+        request.secret[i] ^= 1;
+        assert_false(hf_core_has_session(load.core, &request));
+        request.secret[i] ^= 1;
+    }
+    assert_true(hf_core_has_session(load.core, &request));
+    load.core->options.session_key[HF_SIPHASH_KEY_SIZE - 1] ^= 1;
+    assert_false(hf_core_has_session(load.core, &request));
+}
+
 static void a_session_serves_only_its_identity_and_secret(void **state)
 {
     struct hf_session_ref session;
@@ -121,6 +144,9 @@ static void a_session_serves_only_its_identity_and_secret(void **state)
     assert_answered(HF_ANSWER_LOST);
     /* The number of a lease is no substitute for the id. */
     begin(HF_REQUEST_SESSION_CLOSE, DB, "");
+    request.session.lease = session.lease;
+    assert_answered(HF_ANSWER_LOST);
+    begin(HF_REQUEST_ACQUIRE, DB, "t/n/k");
     request.session.lease = session.lease;
     assert_answered(HF_ANSWER_LOST);
 }
@@ -383,6 +409,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
+        TEST(a_session_needs_all_of_its_id_its_secret_and_the_key),
         TEST(a_session_serves_only_its_identity_and_secret),
         TEST(a_session_does_not_outlive_its_epoch),
         TEST(times_are_within_the_range_of_the_class),
