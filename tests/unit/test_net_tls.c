@@ -231,9 +231,12 @@ static void the_names_come_from_the_certificate(void **state)
 
 static void untrusted_clients_are_refused(void **state)
 {
-    static const char *const names[] = {NULL, "stranger", "expired"};
+    static const char *const names[] = {NULL, "stranger", "expired", "early",
+                                        "only-server"};
 
     (void)state;
+    /* The CA of "stranger" must not count although the system trusts it. */
+    assert_int_equal(setenv("SSL_CERT_FILE", file("other-ca"), 1), 0);
     start(file("ca"), true);
     for (size_t i = 0; i < 2 * sizeof(names) / sizeof(names[0]); i++) {
         struct client client =
@@ -255,6 +258,7 @@ static void untrusted_clients_are_refused(void **state)
         client_free(&client);
     }
     stop();
+    assert_int_equal(unsetenv("SSL_CERT_FILE"), 0);
 }
 
 static void odd_names_are_refused(void **state)
