@@ -272,9 +272,10 @@ tests_unit_test_row_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 
 if BUILD_ARBITER
-suite_unit += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster
-check_PROGRAMS += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster
+suite_unit += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster tests/unit/test_etcd_tls
+check_PROGRAMS += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster tests/unit/test_etcd_tls
 tests_unit_test_etcd_roster_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)
+tests_unit_test_etcd_tls_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)
 
 tests_unit_test_etcd_grpc_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)
 endif
