@@ -95,6 +95,38 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     within 30 eval 'stored part | grep -q t/n/first'
 }
 
+# A write that has waited in the network, or that another arbiter has overtaken, reaches etcd
+# after later ones. Only its conditions keep it from undoing them.
+@test "a write of the policy, of its barrier or of a revocation does nothing if it comes late" {
+    local key copy name
+    revisions() {
+        for key in policy/ revocations/ epoch; do
+            ctl get --prefix -w fields "/holdfast/kv/holdfast/$key" | grep -E '^"(Key|ModRevision)"'
+        done
+    }
+    mkdir copies
+    "$HF_SRC/tests/etcd/grpc-fault-proxy" "$etcd_urls" copies >link 3>&- &
+    pids+=($!)
+    within 30 test -s link
+    echo "store: etcd:$(<link)" >arbiter.yaml
+    declared 'key: t/n/first' >one.classes/pay.yaml
+    serve one
+    first_epoch
+    for name in web1 web2; do
+        declared "key: t/n/$name" >one.classes/pay.yaml
+        lockctl policy apply --force
+        revoke $name
+    done
+    arbiter_stop
+    for key in t/n/web1 cert:web1 policy_at_ms; do grep -rqF $key copies; done
+    revisions >before
+    for copy in copies/*; do
+        curl -sS --http2-prior-knowledge -H 'Content-Type: application/grpc' -o /dev/null -D - \
+            --data-binary "@$copy" "$etcd_urls/etcdserverpb.KV/Txn" | grep 'grpc-status: 0'
+    done
+    revisions | diff before -
+}
+
 @test "a host stays revoked when its arbiter moves from its own database to etcd" {
     certificate stolen web1
     declared 'key: t/n/former' >one.classes/pay.yaml
