@@ -21,6 +21,24 @@ teardown() { arbiter_teardown; }
     arbiter_stop
 }
 
+@test "keys are fetched only over TLS, from a server with the provider's name" {
+    issuer_start
+    exits 0 '"kid"' arbiter-keys "$provider" '' tls.pem
+    exits 1 "name 'localhost'" \
+        arbiter-keys "$provider" "${provider/127.0.0.1/localhost}/keys" tls.pem
+    exits 1 'Protocol "http"' arbiter-keys "$provider" "${provider/https/http}/keys" tls.pem
+}
+
+@test "a provider's own CA replaces those of the system" {
+    unshare -m true 2>/dev/null || skip 'needs namespaces'
+    issuer_start
+    mkdir system
+    cp tls.pem "system/$(openssl x509 -in tls.pem -noout -hash).0"
+    openssl req -x509 -key tls.key -subj /CN=other -out other.pem
+    exits 1 'SSL certificate' unshare --mount sh -ec \
+        'mount --bind system /etc/ssl/certs; arbiter-keys "$0" "" other.pem' "$provider"
+}
+
 @test "settings that would be unsafe or useless are refused" {
     checks() {
         echo "oidc: $1" >arbiter.yaml
@@ -29,6 +47,7 @@ teardown() { arbiter_teardown; }
     exits 78 'starts with https://' checks '{issuer: "http://a", client: a}'
     exits 78 'needs a client' checks '{issuer: "https://a"}'
     exits 78 'is one of' checks '{issuer: "https://a", client: a, algorithm: HS256}'
+    exits 78 'is one of' checks '{issuer: "https://a", client: a, algorithm: none}'
     declared 'allow: [oidc:a]' >classes/a.yaml
     exits 78 'a.yaml:1:' checks '{issuer: "https://a", client: a}'
     exits 64 'at https://' lockctl --store="unix:$socket" login
