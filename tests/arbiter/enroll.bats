@@ -107,6 +107,8 @@ from() {
         state/tls/arbiter.pem
     run openssl verify -purpose sslserver -CAfile ca.pem host.pem
     [ "$status" != 0 ]
+    exits 2 'certificate purpose' openssl verify -purpose sslclient -CAfile ca.pem \
+        state/tls/arbiter.pem
     openssl x509 -in host.pem -noout -subject -nameopt RFC2253 | grep -x 'subject=CN=web1'
     openssl x509 -in host.pem -noout -checkend $((4 * 365 * 86400))
     openssl x509 -in host.pem -noout -text | grep -F 'NIST CURVE: P-256'

@@ -112,6 +112,19 @@ job_ends_well() {
     exits 77 'only root' at web1 lockctl join-token create
 }
 
+@test "the last digit of a token's secret counts, and so does that of its CA's fingerprint" {
+    # changed TEXT: print TEXT with another last digit.
+    changed() { echo "${1%?}$(tr 0-9a-f 1-9a-f0 <<<"${1: -1}")"; }
+    serve
+    line=$(token)
+    IFS=.@ read -r version secret fingerprint addresses <<<"$line"
+    exits 77 'does not know this join token' \
+        joins web1 "$version.$(changed "$secret").$fingerprint@$addresses"
+    exits 77 'does not have the CA' \
+        joins web1 "$version.$secret.$(changed "$fingerprint")@$addresses"
+    joins web1 "$version.$secret.$fingerprint@$addresses"
+}
+
 @test "no token gets the name of a host, a person, an operator, a reader, a proxy or a server" {
     printf '%s\n' 'persons: {alice: [cert:Laptop]}' 'readers: [cert:prometheus]' \
         'proxies: [cert:envoy]' "arbiters: [localhost:$port, s2:7420]" >>arbiter.yaml
@@ -216,6 +229,7 @@ job_ends_well() {
     exits 1 'lockctl host renew' at web1 lockctl doctor
     exits 0 'web1.pem is valid until' at web1 lockctl host renew
     openssl x509 -in web1/web1.pem -noout -checkend $((89 * 86400))
+    exits 1 'will expire' openssl x509 -in web1/web1.pem -noout -checkend $((91 * 86400))
     [ "$begin" = "$(dates web1 | head -n1)" ]
     [ "$key" = "$(openssl pkey -in web1/web1.pem)" ]
     [ "$(stat -c %a web1/web1.pem)" = 604 ]
