@@ -138,16 +138,21 @@ static void advance(struct arbiter *at)
     assert_int_equal(ask(at, request), HF_ANSWER_DONE);
 }
 
-/* This rewrites the epoch record without changing the epoch. */
-static void freeze_other_keys(struct arbiter *at)
+static struct hf_request *new_freeze(const char *prefix)
 {
     struct hf_request *freeze = new_request(HF_REQUEST_FREEZE);
 
-    memcpy(freeze->key, "t/other/", sizeof("t/other/"));
+    memcpy(freeze->key, prefix, strlen(prefix) + 1);
     freeze->caller.sees_all = true;
     freeze->in.freeze =
         (struct hf_freeze_in){.until_wall_ms = 60000, .why = "repair"};
-    assert_int_equal(ask(at, freeze), HF_ANSWER_DONE);
+    return freeze;
+}
+
+/* This rewrites the epoch record without changing the epoch. */
+static void freeze_other_keys(struct arbiter *at)
+{
+    assert_int_equal(ask(at, new_freeze("t/other/")), HF_ANSWER_DONE);
 }
 
 /* Restore and free the snapshot. The revisions since then are used again. */
@@ -404,6 +409,48 @@ static void a_frozen_key_stays_closed_in_an_outage(void **state)
     assert_int_equal(error_in_outage("t/n/k"), HF_ERR_UNAVAILABLE);
 }
 
+static void assert_frozen(const char *key)
+{
+    struct hf_request *acquire = new_acquire(&b);
+
+    memcpy(acquire->key, key, strlen(key) + 1);
+    assert_int_equal(ask(&b, acquire), HF_ANSWER_FAILED);
+    assert_int_equal(acquire->error.code, HF_ERR_FROZEN);
+}
+
+static void a_freeze_keeps_another_that_has_overtaken_it(void **state)
+{
+    struct hf_store_request *read;
+
+    (void)state;
+    (void)open_session(&a);
+    read = begin(&a, new_freeze("t/n/"));
+    freeze_other_keys(&b);
+    finish(&a, read);
+    assert_frozen("t/n/k");
+    assert_frozen("t/other/k");
+}
+
+static void a_freeze_keeps_another_with_the_same_revision(void **state)
+{
+    struct hf_sim_snapshot *snapshot = hf_sim_snapshot_take(world);
+    struct hf_store_request *read;
+
+    (void)state;
+    /* The same steps follow the restore, so that the revisions are equal. */
+    advance(&a);
+    assert_int_equal(ask(&a, new_freeze("t/lost/")), HF_ANSWER_DONE);
+    (void)open_session(&a);
+    read = begin(&a, new_freeze("t/n/"));
+
+    restore(snapshot);
+    advance(&b);
+    freeze_other_keys(&b);
+    finish(&a, read);
+    assert_frozen("t/n/k");
+    assert_frozen("t/other/k");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -420,6 +467,8 @@ int main(void)
         TEST(a_read_without_an_answer_is_no_change_of_the_epoch),
         TEST(a_grant_that_the_store_rejects_counts_as_no_write),
         TEST(a_frozen_key_stays_closed_in_an_outage),
+        TEST(a_freeze_keeps_another_that_has_overtaken_it),
+        TEST(a_freeze_keeps_another_with_the_same_revision),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
