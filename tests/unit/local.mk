@@ -189,7 +189,8 @@ EXTRA_DIST += tests/lib/certificates tests/lib/all-checks tests/lib/class.bash \
 if BUILD_ARBITER
 net_unit_programs = tests/unit/test_arbiter_tool tests/unit/test_net_crowd \
 	tests/unit/test_net_server tests/unit/test_net_tls tests/unit/test_outage \
-	tests/unit/test_jwt tests/unit/test_permit tests/unit/test_tls_name
+	tests/unit/test_jwt tests/unit/test_permit tests/unit/test_policy_writes \
+	tests/unit/test_tls_name
 check_PROGRAMS += $(net_unit_programs)
 suite_unit += $(net_unit_programs)
 tests_unit_test_arbiter_tool_LDADD = obj/arbiter/options.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
@@ -213,6 +214,10 @@ tests_unit_test_outage_LDADD = $(HF_UNIT_LIBS) obj/libhf_node.a src/audit/libhf_
 tests_unit_test_outage_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=hf_service_store,--wrap=probe_report
 tests_unit_test_permit_LDADD = $(HF_UNIT_LIBS) obj/libhf_node.a $(HF_HTTPS_LIBS) \
 	$(HF_NET_LIBS) $(HF_EXTERN_LIBS)
+tests_unit_test_policy_writes_LDADD = $(tests_unit_test_outage_LDADD) \
+	$(tests_unit_test_core_load_LDADD)
+tests_unit_test_policy_writes_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=hf_service_submit_direct,--wrap=hf_service_has_direct,--wrap=hf_service_barrier
 tests_unit_test_tls_name_LDADD = $(HF_UNIT_LIBS) $(HF_NET_LIBS)
 endif
 
