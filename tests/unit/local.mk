@@ -93,6 +93,7 @@ tests_lib_libhf_test_a_SOURCES = \
 	tests/lib/opts_check.c \
 	tests/lib/opts_check.h \
 	tests/lib/requests.h \
+	tests/lib/two_arbiters.h \
 	tests/lib/sys_fake.c \
 	tests/lib/sys_fake.h
 

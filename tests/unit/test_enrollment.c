@@ -9,48 +9,16 @@
 
 #include "core/op.h"
 #include "tests/lib/cmocka_all.h"
-#include "tests/lib/load.h"
 #include "tests/lib/requests.h"
+#include "tests/lib/two_arbiters.h"
 
 enum { ISSUED_MS = 500, EXPIRES_MS = 100000, TOKEN_LASTS_MS = 1000000 };
 
-static struct load load;
-/* A second arbiter on the same store. */
-static struct load other;
 static struct hf_request request;
 static struct hf_enrollment_in *const in = &request.in.enrollment;
 
-static const struct hf_store_ops *real_ops;
-/* If set, this is called once, just before the next write of `load`. */
-static void (*before_write)(void);
 /* A request that `other` submits between a read and a write of `load`. */
 static struct hf_request rival;
-
-static void submit(struct hf_store *store, struct hf_store_request *sent,
-                   struct hf_time now)
-{
-    void (*interfere)(void) = before_write;
-
-    if (interfere && sent->kind == HF_STORE_TXN &&
-        sent->branches->condition_count > 0) {
-        before_write = NULL;
-        interfere();
-    }
-    real_ops->submit(store, sent, now);
-}
-
-/* Write a record past both arbiters. */
-static void set_record(const char *path, const char *value)
-{
-    struct hf_txn txn = {0};
-
-    hf_txn_begin(&txn);
-    hf_txn_put(&txn, HF_THEN, path, value, strlen(value), 0);
-    real_ops->submit(other.store, &txn.send.store, other.now);
-    assert_ptr_equal(hf_store_next(other.store, other.now), &txn.send.store);
-    assert_int_equal(txn.send.store.outcome, HF_OUTCOME_COMMITTED);
-    hf_store_request_clear(&txn.send.store);
-}
 
 /* Begin `request` anew, for web1 and the join token with this id. */
 static void begin(enum hf_request_kind kind, const char *token)
@@ -90,18 +58,9 @@ static void set_clock(int64_t ms)
 
 static int set_up(void **state)
 {
-    static struct hf_store_ops ops;
-
     (void)state;
     load_open_arbiter(&load);
-    other = load;
-    other.store = hf_sim_open(load.world);
-    other.core = hf_core_new(&load.core->options, &load.classes);
-    real_ops = load.store->ops;
-    ops = *real_ops;
-    ops.submit = submit;
-    load.store->ops = &ops;
-    before_write = NULL;
+    open_other();
     create_token("first", false);
     begin(HF_REQUEST_HOST_ENROLL, "first");
     assert_answered(HF_ANSWER_DONE);
@@ -258,8 +217,9 @@ static void a_token_with_an_unknown_member_enrolls_nobody(void **state)
 
 /* ---- changes of the store between the read and the write ----------------- */
 
-static void submit_rival(void)
+static void submit_rival(const struct hf_branch *write)
 {
+    (void)write;
     other.wall = load.wall;
     load_ask(&other, &rival);
     assert_int_equal(rival.answer, HF_ANSWER_DONE);
@@ -339,11 +299,6 @@ static void a_name_that_was_just_taken_again_is_not_swept(void **state)
     assert_refused("is taken");
 }
 
-static void damage_epoch(void)
-{
-    set_record(HF_PATH_ROOT "epoch", "damaged");
-}
-
 static void an_enrollment_needs_the_epoch_that_it_has_read(void **state)
 {
     (void)state;
@@ -351,17 +306,6 @@ static void an_enrollment_needs_the_epoch_that_it_has_read(void **state)
     before_write = damage_epoch;
     begin_web2("second");
     assert_refused("epoch");
-}
-
-static void replace_store(void)
-{
-    struct hf_sim_snapshot *snapshot = hf_sim_snapshot_take(load.world);
-
-    hf_sim_snapshot_restore(load.world, snapshot, HF_SIM_RESTORE_NEW_LIFE);
-    hf_sim_snapshot_free(snapshot);
-    /* As on etcd, a restore seals the store. */
-    load.core->options.traits.keeps_epoch = false;
-    load.core->options.traits.local = false;
 }
 
 static void an_enrollment_is_not_written_to_a_restored_store(void **state)

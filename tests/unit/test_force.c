@@ -11,52 +11,16 @@
 #include "core/admin/force.h"
 #include "core/op.h"
 #include "tests/lib/cmocka_all.h"
-#include "tests/lib/load.h"
 #include "tests/lib/requests.h"
+#include "tests/lib/two_arbiters.h"
 
 #define KEY "t/n/k"
 
-/* Two arbiters on one store. The requests under test go to `load`. */
-static struct load load, other;
 static struct hf_class plain, secret;
 static struct hf_request request;
 /* The granted acquire of cert:web, and ann's request to end that hold. */
 static struct hf_request held;
 static struct hf_force asked;
-
-static const struct hf_store_ops *real_ops;
-/* If set, this is called once, just before the next write of `load`. */
-static void (*before_write)(const struct hf_branch *write);
-
-static void submit(struct hf_store *store, struct hf_store_request *sent,
-                   struct hf_time now)
-{
-    void (*interfere)(const struct hf_branch *) = before_write;
-
-    if (interfere && sent->kind == HF_STORE_TXN &&
-        sent->branches->condition_count > 0) {
-        before_write = NULL;
-        interfere(sent->branches);
-    }
-    real_ops->submit(store, sent, now);
-    hf_sim_world_faults(load.world, &(struct hf_sim_faults){0});
-}
-
-/* Write a record past both arbiters. With a `value` of NULL, delete it. */
-static void set_record(const char *path, const char *value)
-{
-    struct hf_txn txn = {0};
-
-    hf_txn_begin(&txn);
-    if (value)
-        hf_txn_put(&txn, HF_THEN, path, value, strlen(value), 0);
-    else
-        hf_txn_delete(&txn, HF_THEN, path);
-    real_ops->submit(other.store, &txn.send.store, other.now);
-    assert_ptr_equal(hf_store_next(other.store, other.now), &txn.send.store);
-    assert_int_equal(txn.send.store.outcome, HF_OUTCOME_COMMITTED);
-    hf_store_request_clear(&txn.send.store);
-}
 
 static void set_request_record(const char *value)
 {
@@ -117,7 +81,6 @@ static size_t count_listed(struct hf_caller caller)
 static int set_up(void **state)
 {
     static const struct hf_class *const list[] = {&plain, &secret};
-    static struct hf_store_ops ops;
 
     (void)state;
     plain = (struct hf_class){.name = "plain",
@@ -128,14 +91,7 @@ static int set_up(void **state)
     secret = (struct hf_class){.name = "secret", .allow = "cert:db"};
     load_open_arbiter(&load);
     load.classes = (struct hf_core_classes){.list = list, .count = 2};
-    other = load;
-    other.store = hf_sim_open(load.world);
-    other.core = hf_core_new(&load.core->options, &load.classes);
-    real_ops = load.store->ops;
-    ops = *real_ops;
-    ops.submit = submit;
-    load.store->ops = &ops;
-    before_write = NULL;
+    open_other();
 
     begin(HF_REQUEST_SESSION_OPEN, WEB);
     snprintf(request.class_name, sizeof(request.class_name), "plain");
@@ -340,18 +296,6 @@ static void a_sealed_store_is_not_changed(void **state)
     assert_refused("sealed");
 }
 
-static void replace_store(const struct hf_branch *write)
-{
-    struct hf_sim_snapshot *snapshot = hf_sim_snapshot_take(load.world);
-
-    (void)write;
-    hf_sim_snapshot_restore(load.world, snapshot, HF_SIM_RESTORE_NEW_LIFE);
-    hf_sim_snapshot_free(snapshot);
-    /* As on etcd, a restore seals the store. */
-    load.core->options.traits.keeps_epoch = false;
-    load.core->options.traits.local = false;
-}
-
 static void a_dry_run_notices_a_restored_store(void **state)
 {
     (void)state;
@@ -369,12 +313,6 @@ static void an_approval_is_not_written_to_a_restored_store(void **state)
     begin_approve(BOB);
     assert_refused("");
     assert_int_equal(request.error.code, HF_ERR_SEALED);
-}
-
-static void damage_epoch(const struct hf_branch *write)
-{
-    (void)write;
-    set_record(HF_PATH_ROOT "epoch", "damaged");
 }
 
 static void an_approval_needs_the_epoch_that_it_has_read(void **state)
