@@ -197,6 +197,12 @@ begin_installation() {
     PGUSER=postgres expect 0 lockfence pg check t
 }
 
+@test "once it is its turn, pg init waits for a table for only two seconds" {
+    begin_installation
+    ask A 'SHOW lock_timeout;'
+    [ "$heard" = 2s ]
+}
+
 @test "if another pg init never finishes, pg init gives up and says what it waited for" {
     begin_installation
     PGOPTIONS='-c statement_timeout=5s' expect 69 init t

@@ -195,6 +195,79 @@ END
         ORDER BY proname" | xargs)" = 'pass|f warn_if_alone|f' ]
 }
 
+# ---- what pg check and pg run find ----------------------------------------------------
+
+# Guards the table t, and the table p with its partition p1, under the key k.
+guard_tables() {
+    sql -c 'CREATE TABLE t (); CREATE TABLE p (id int) PARTITION BY LIST (id)' \
+        -c 'CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)' \
+        -c "SELECT holdfast.attach('t', 'k'), holdfast.attach('p', 'k')"
+    expect 0 lockfence pg check
+}
+
+# finds VIEW TEXT SQL: after SQL, which is rolled back, the view must list a problem with TEXT.
+finds() {
+    expect 0 sql -c "BEGIN; $3" -c "SELECT problem FROM holdfast.$1" -c ROLLBACK
+    contains "$2"
+}
+
+# replaced TABLE EVENTS CALL: print SQL that gives the table another statement trigger under the
+# name of the guard's.
+replaced() {
+    echo "DROP TRIGGER _holdfast_guard ON $1;
+        CREATE TRIGGER _holdfast_guard BEFORE $2 ON $1 EXECUTE FUNCTION $3;
+        ALTER TABLE $1 ENABLE ALWAYS TRIGGER _holdfast_guard"
+}
+
+@test "a table has lost its guard unless it has the guard's own trigger, with its key" {
+    guard_tables
+    sql -c "CREATE FUNCTION guard_table() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN END'"
+    all='INSERT OR UPDATE OR DELETE OR TRUNCATE'
+    lost='it has lost its guard'
+    finds vanished "$lost" "$(replaced t "$all" "holdfast.guard_table('other', '', 'public.t')")"
+    finds vanished "$lost" "$(replaced t "$all" "public.guard_table('k', '', 'public.t')")"
+    finds vanished "$lost" "$(replaced t "$all" "holdfast.keep_mark('k', '', 'public.t')")"
+    finds vanished "$lost" 'DROP TRIGGER _holdfast_guard ON p'
+    finds vanished 'was dropped' 'DROP TABLE t; CREATE SCHEMA s; CREATE TABLE s.t ()'
+    finds vanished 'its guard is disabled' 'ALTER TABLE p1 ENABLE REPLICA TRIGGER _holdfast_guard'
+}
+
+@test "each way to write past the guard of a table is a problem" {
+    guard_tables
+    finds problem 'not all of INSERT, UPDATE, DELETE and TRUNCATE are guarded' \
+        "$(replaced t 'INSERT OR UPDATE OR DELETE' "holdfast.guard_table('k', '', 'public.t')")"
+    finds problem 'TRUNCATE of this part of p is not guarded' \
+        "$(replaced p1 'INSERT OR UPDATE OR DELETE OR TRUNCATE' "holdfast.guard_table('other')")"
+    # Another table's row trigger does not count.
+    finds problem 'rows that reach a later partition directly are not guarded' \
+        "CREATE TABLE q (id int) PARTITION BY LIST (id); SELECT holdfast.attach('q', 'k');
+        DROP TRIGGER _holdfast_guard_row ON p"
+    for setting in passed passed_key passed_first; do
+        finds problem 'which disables the guard' "ALTER ROLE postgres SET holdfast.$setting = k"
+    done
+}
+
+@test "each way to change the marks is a problem" {
+    for right in INSERT UPDATE DELETE TRUNCATE TRIGGER; do
+        finds problem 'can write marks' "GRANT $right ON holdfast.mark TO PUBLIC"
+    done
+    finds problem 'is disabled' 'ALTER TABLE holdfast.mark DISABLE TRIGGER USER'
+}
+
+# Otherwise all other users of the table would queue behind it. A function that has no limit
+# of its own ends with 57014, when the statement times out.
+@test "attach or detach gives up if it cannot lock the table" {
+    guard_tables
+    T=$BATS_TEST_TMPDIR
+    session A
+    ask A 'BEGIN; SELECT FROM t;'
+    states <<'END'
+00000 SET statement_timeout = '30s'
+55P03 SELECT holdfast.attach('t', 'other')
+55P03 SELECT holdfast.detach('t')
+END
+}
+
 # ---- which sessions a claim may end ---------------------------------------------------
 
 @test "only a lower token of this key in this database makes a session an older one" {
