@@ -204,6 +204,17 @@ as_user() { setpriv --reuid=daemon --regid=daemon --clear-groups "$@"; }
     tidy
 }
 
+@test "the effective user needs the right to write the file, although it could be replaced" {
+    need_root
+    chmod 777 .
+    echo a >p
+    chown daemon: p
+    chmod 464 p
+    expect 77 setpriv --euid=daemon --egid=daemon --clear-groups lockfence file write p -t 5 <<<b
+    contains 'cannot write'
+    [ "$(cat p)" = a ]
+}
+
 @test "nor is anything changed if the group or an attribute cannot be kept" {
     need_root
     chmod 777 .
