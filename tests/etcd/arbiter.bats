@@ -304,8 +304,10 @@ results() { ctl get --prefix '' --keys-only | grep -a /job/; }
     run lockrun --key=t/n/k -c 'exit 3'
     lockrun --key=t/n/other -- true
     ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
-    # A running arbiter may still have the compacted changes in the buffer of its watch.
+    # The arbiter may still have the compacted changes in the buffer of its watch, or may have
+    # written them to its trail.
     arbiter_stop
+    rm "$XDG_STATE_HOME"/holdfast-arbiter/*.trail*
     serve
     [[ $(lockctl jobs t/n/k) == *'t/n/k  failed  exit 3 '* ]]
     reports partial report contention
