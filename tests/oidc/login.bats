@@ -77,6 +77,12 @@ freezes() { on web1 timeout 60 lockctl "$@" freeze ops/ --until=1h --reason=test
     [ ! -e "$saved" ]
 }
 
+@test "a login ends when its code has expired without being confirmed" {
+    echo '{"error": "authorization_pending"}' >reply
+    touch brief
+    exits 77 'was not confirmed' on web1 timeout 60 lockctl login
+}
+
 @test "a provider is refused if it gives another name, or answers with an error status" {
     exits 1 'must be exactly its name' arbiter-keys "$provider/" '' tls.pem
     touch broken
