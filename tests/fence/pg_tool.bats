@@ -501,6 +501,10 @@ commit_fails() {
     # `pg bump` raises the mark, and asks the lock store for the token to use.
     expect 0 held lockfence pg bump t/n/k --store "$store"
     expect 0 held sh -c "lockfence pg bump t/n/k --store $store && lockfence pg write -c 'SELECT 1'"
+    # A later grant of another key has a higher token, and is here used for this key.
+    expect 84 held sh -c "lockrun --store=$store --key=t/n/later -- \
+        lockfence pg write --key t/n/k -c 'SELECT 1' && lockfence pg status t/n/k --store $store"
+    contains 'is higher than the token of the current holder'
     # Raise the mark above all tokens of the lock store, as if that store had been restored
     # from a backup, or were the wrong store.
     sql -c "SELECT holdfast.guard('t/n/k', 9223372036854775806)"

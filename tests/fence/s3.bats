@@ -242,6 +242,13 @@ dropped() { [ "$(requests dropped)" = 1 ]; }
     done
 }
 
+@test "a put gives up after ten conflicts, and says that nothing was changed" {
+    stub fail-put=all:409
+    expect 65 put one s3://fence/o -t 7
+    contains '10 times in a row; nothing was changed'
+    [ "$(requests '^PUT')" = 10 ]
+}
+
 @test "if the result of a write cannot be determined, it is reported as unknown" {
     stub fail-put=all:500
     expect 86 put one s3://fence/o -t 7
