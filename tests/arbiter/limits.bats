@@ -152,6 +152,12 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     lockrun --class=few --key=t/n/more -- true
 }
 
+@test "a namespace that has more holds than its quota refuses waiters too" {
+    arbiter_start
+    for n in {1..6}; do answers 201 POST /v1/locks/t/n/$n '{"ttl_ms":600000}'; done
+    exits 88 '(holds: 5)' lockrun --class=few --key=t/n/1 -w 20 -- true
+}
+
 @test "a rate admits one second's worth at once, and more as time passes" {
     declared 'quota: {rate: 3}' >"$D/classes/slow.yaml"
     arbiter_start

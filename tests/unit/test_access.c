@@ -220,6 +220,8 @@ static void tighten(const char *refusal)
         snprintf(pay.reserves, sizeof(pay.reserves), "*");
     else if (strcmp(refusal, "has just been changed") == 0)
         plain.fails_open = true;
+    else if (strcmp(refusal, "unknown class") == 0)
+        snprintf(plain.name, sizeof(plain.name), "renamed");
     else
         load.core->seal.barrier =
             (struct hf_policy_barrier){.at_ms = 2, .before_ms = 1};
@@ -272,6 +274,7 @@ static void rules_apply_before_and_after_a_wait(void **state)
     }
     ask_for_held_key(WEB, "t/n/k", "has just been changed", true);
     ask_for_held_key(WEB, "t/n/k", "is being changed", true);
+    ask_for_held_key(WEB, "t/n/k", "unknown class", true);
 }
 
 static void a_free_key_is_refused_while_its_class_changes(void **state)
