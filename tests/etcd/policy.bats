@@ -95,6 +95,14 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     within 30 eval 'stored part | grep -q t/n/first'
 }
 
+@test "a record of revocations with too long a name is reported as damaged" {
+    serve one
+    first_epoch
+    ctl put "/holdfast/kv/holdfast/revocations/$(printf %064d 1)" \
+        '{"identity":"cert:web1","by":"unix:0","at_ms":1}'
+    within 30 eval 'lockctl policy apply 2>&1 | grep "damaged or too new.*its name is invalid"'
+}
+
 # A write that has waited in the network, or that another arbiter has overtaken, reaches etcd
 # after later ones. Only its conditions keep it from undoing them.
 @test "a write of the policy, of its barrier or of a revocation does nothing if it comes late" {

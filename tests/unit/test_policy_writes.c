@@ -3,6 +3,7 @@
  * Tests that each write of the policy (arbiter/policy) names the store from
  * which its contents were read. Its conditions compare revisions only, and a
  * store that has been replaced in the meantime can have the same revisions.
+ * Also tests that a stored policy is refused if it exceeds the limits.
  */
 
 #include "arbiter/config/config.h"
@@ -133,10 +134,44 @@ static void each_write_expects_the_store_that_was_read(void **state)
     load_close(&load);
 }
 
+static enum hf_err decode_policy_with(size_t class_count, size_t issuer_count)
+{
+    static struct hf_class classes[HF_CLASSES_MAX + 1];
+    static struct arbiter_issuer issuers[ARBITER_ISSUERS_MAX + 1];
+    struct policy_document stored = {
+        .classes = classes,
+        .class_count = class_count,
+        .access = {.issuers = issuers, .issuer_count = issuer_count}};
+    struct policy_document decoded = {0};
+    struct hf_buf text = HF_BUF_INIT(POLICY_BYTES_MAX);
+    struct hf_error error;
+    enum hf_err err;
+
+    for (size_t i = 0; i < class_count; i++)
+        classes[i] = hf_class_default;
+    assert_int_equal(hf_field_encode(policy_document_fields, &stored, &text),
+                     HF_ERR_OK);
+    err = policy_document_decode(&text, &decoded, &error);
+    policy_document_clear(&decoded);
+    hf_buf_clear(&text);
+    return err;
+}
+
+static void too_many_classes_or_issuers_are_damage(void **state)
+{
+    (void)state;
+    assert_int_equal(decode_policy_with(HF_CLASSES_MAX, ARBITER_ISSUERS_MAX),
+                     HF_ERR_OK);
+    assert_int_equal(decode_policy_with(HF_CLASSES_MAX + 1, 0), HF_ERR_DAMAGED);
+    assert_int_equal(decode_policy_with(0, ARBITER_ISSUERS_MAX + 1),
+                     HF_ERR_DAMAGED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_write_expects_the_store_that_was_read),
+        cmocka_unit_test(too_many_classes_or_issuers_are_damage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
