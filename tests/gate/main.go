@@ -40,6 +40,7 @@ type plan struct {
 	Crowd           int
 	ViaEnvoy        bool   // the clients reach the arbiters only through Envoy
 	RunsAlone       bool   // no other history may compete for the processors
+	RunsInPair      bool   // the history takes half of the job slots
 	Mutant, Planted string // the mutant's name, and the path of its program
 	Database        string
 }
@@ -109,9 +110,12 @@ func plans(seeds int) (all []plan) {
 			}
 		})
 		for i := range uint64(3) {
-			add(fmt.Sprint("restore-", i), *firstSeed+i, 1, "restore").Age = age
+			// Six restores at the same time can overload the machine for a minute.
+			p := add(fmt.Sprint("restore-", i), *firstSeed+i, 1, "restore")
+			p.Age, p.RunsInPair = age, true
 		}
-		add("holder-stopped", *firstSeed, 3, "holder-stopped").TTL = 15 * time.Second
+		stopped := add("holder-stopped", *firstSeed, 3, "holder-stopped")
+		stopped.TTL, stopped.RunsInPair = 15*time.Second, true
 		add("leader-cut", *firstSeed, 3, "leader-cut").RunsAlone = true
 		add(serverCut, *firstSeed, 3, serverCut).RunsAlone = true
 		add(serverSilent, *firstSeed, 3, serverSilent).RunsAlone = true
@@ -221,7 +225,7 @@ func (p plan) weight() int {
 	if p.RunsAlone {
 		return max(*jobs, 1)
 	}
-	if p.isTight() {
+	if p.RunsInPair || p.isTight() {
 		return max(*jobs/2, 1)
 	}
 	return 1
