@@ -175,6 +175,9 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
     within 30 eval '[ "$(as host "/v1/sessions/'"$(member session)"'" -X PUT -d {})" = 200 ]'
     exits 69 'Envoy is overloaded' lockrun --class=open --key=t/n/k -- touch "$D/ran"
     [ ! -e "$D/ran" ]
+    # The refusal leaves the connection open. Otherwise each retry would cost Envoy a handshake.
+    [ "$(as host /v1/locks/t/n/k -d {} -w '%{http_code}:%{num_connects} ' \
+        -o /dev/null "https://127.0.0.1:$port/v1/locks/t/n/k")" = '503:1 503:0 ' ]
 }
 
 # If the arbiter closed it first, Envoy could just then send a request on it, which would fail.
