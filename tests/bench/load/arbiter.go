@@ -71,13 +71,13 @@ type grant struct {
 	sent                  time.Time
 }
 
-// acquire asks one arbiter after the other until the key is granted. member is a JSON
-// member for the request, which either names an existing session or gives the TTL of a new
-// one.
+// acquire asks until the key is granted. It stays with an arbiter that refuses for overload,
+// because a test of failover needs all sessions at the first one. member is a JSON member for
+// the request, which either names an existing session or gives the TTL of a new one.
 func acquire(key, member string) grant {
 	g := grant{key: key}
 	body := fmt.Sprintf(`{%s,"grant":"%032x"}`, member, rand.Uint64())
-	for ; ; g.arbiter = (g.arbiter + 1) % len(pools) {
+	for {
 		g.sent = time.Now()
 		switch status, answer := call(g.arbiter, request("POST", "locks/"+key, body)); status {
 		case 201:
@@ -87,6 +87,7 @@ func acquire(key, member string) grant {
 			refused.Add(1)
 			time.Sleep(time.Second)
 		case 0:
+			g.arbiter = (g.arbiter + 1) % len(pools)
 			time.Sleep(10 * time.Millisecond)
 		default:
 			log.Fatalf("%s: %d %s", key, status, answer)
