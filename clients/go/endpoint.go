@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -24,7 +26,11 @@ const answerBytesMax = 1 << 20
 type endpoint struct {
 	address    string
 	configPath string
-	fake       *FakeArbiter // unless nil, answers in place of the address
+	fake       *FakeArbiter  // unless nil, answers in place of the address
+	resolver   *net.Resolver // nil, except in tests
+
+	lastIP       atomic.Pointer[string] // the IP address and port of the last connection
+	isUnresolved atomic.Bool            // the last DNS lookup has failed, or is not answered yet
 
 	mu        sync.Mutex
 	pool      *http.Transport // if nil, the next attempt creates a pool
@@ -67,10 +73,32 @@ func (e *endpoint) configureTLS(pool *http.Transport) error {
 			return newError(ErrConfig, "the proxy in %s: %v", e.configPath, err)
 		}
 		pool.Proxy = http.ProxyURL(proxy)
+	} else {
+		pool.DialContext = e.dial
 	}
 	e.tokenFile = file.TokenFile
 	pool.TLSClientConfig, err = file.tlsConfig()
 	return err
+}
+
+// dial makes a new connection. While DNS fails, every second call connects to the IP address of
+// the last connection instead, so that a lock survives an outage of the name servers. The
+// certificate is still checked against the name.
+func (e *endpoint) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if lastIP := e.lastIP.Load(); lastIP != nil && e.isUnresolved.Swap(false) {
+		return new(net.Dialer).DialContext(ctx, network, *lastIP)
+	}
+	e.isUnresolved.Store(true)
+	// Control is called as soon as the name has an address, before the connection is made.
+	dialer := net.Dialer{Resolver: e.resolver, Control: func(string, string, syscall.RawConn) error {
+		e.isUnresolved.Store(false)
+		return nil
+	}}
+	connection, err := dialer.DialContext(ctx, network, address)
+	if err == nil {
+		e.lastIP.Store(new(connection.RemoteAddr().String()))
+	}
+	return connection, err
 }
 
 // reconnect makes later attempts use new connections. Attempts in progress are not interrupted.

@@ -12,6 +12,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 from unittest import mock
 
 from fixtures import KEY, PATIENCE, WithArbiter, until
@@ -60,7 +61,7 @@ class Following(WithArbiter):
         self.config = Path(self.arbiter.folder, "settings")
         command = (
             "openssl req -x509 -newkey ed25519 -nodes -subj /CN=test -keyout key -out ca "
-            "-addext subjectAltName=IP:127.0.0.1"
+            "-addext subjectAltName=IP:127.0.0.1,DNS:arbiter.test"
         )
         subprocess.run(command.split(), cwd=self.config.parent, check=True, capture_output=True)
         self.enterContext(mock.patch.dict(os.environ, HOLDFAST_STORE=""))
@@ -104,6 +105,28 @@ class Following(WithArbiter):
             connection.recv(1)
         while connection.recv(4096):
             pass
+
+    def test_last_ip_address_is_used_only_while_dns_fails(self) -> None:
+        server = self.serve()
+        server.announces = ""
+        self.configure(f"arbiter.test:{server.server_port}")
+        addresses = socket.getaddrinfo("127.0.0.1", server.server_port, type=socket.SOCK_STREAM)
+        has_ended = threading.Event()
+        self.addCleanup(has_ended.set)
+
+        def stay_silent(*_: Any, **__: Any) -> None:
+            has_ended.wait()
+            raise socket.gaierror
+
+        # With HTTP/1.0, each request needs a new connection.
+        self.enterContext(mock.patch.object(Handler, "protocol_version", "HTTP/1.0"))
+        dns = self.enterContext(mock.patch("socket.getaddrinfo", return_value=addresses))
+        client = self.enterContext(holdfast.Client(config=self.config))
+        for fault in None, None, socket.gaierror, socket.gaierror, stay_silent, None:
+            dns.reset_mock()
+            dns.side_effect = fault
+            self.assertEqual(client.holders(KEY), [])
+            dns.assert_called()
 
     def test_child_of_fork_begins_with_the_newest_list(self) -> None:
         old, new, saved = self.serve(), self.serve(), self.serve()

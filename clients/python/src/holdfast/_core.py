@@ -43,6 +43,11 @@ def _raise_closed() -> NoReturn:
 
 
 class _Loop(asyncio.SelectorEventLoop):
+    def __init__(self) -> None:
+        super().__init__()
+        self._last_addresses: dict[tuple[Any, Any], Any] = {}  # by host and port
+        self._unresolved: set[tuple[Any, Any]] = set()  # the last lookup has failed, or is open
+
     def default_exception_handler(self, context: dict[str, Any]) -> None:
         """Keeps a harmless error of anyio, which httpx uses, out of the program's log.
 
@@ -58,7 +63,15 @@ class _Loop(asyncio.SelectorEventLoop):
 
         The usual thread pool refuses work once the main thread has ended, although other
         threads of the program may still hold locks.
+
+        While DNS fails, every second call returns the last result instead, so that a lock
+        survives an outage of the name servers.
         """
+        name = host, port
+        if name in self._unresolved and name in self._last_addresses:
+            self._unresolved.remove(name)
+            return self._last_addresses[name]
+        self._unresolved.add(name)
         found: Future[Any] = Future()
         found.set_running_or_notify_cancel()
 
@@ -69,7 +82,9 @@ class _Loop(asyncio.SelectorEventLoop):
                 found.set_exception(error)
 
         threading.Thread(target=look_up, name="holdfast-lookup", daemon=True).start()
-        return await asyncio.wrap_future(found)
+        self._last_addresses[name] = await asyncio.wrap_future(found)
+        self._unresolved.discard(name)
+        return self._last_addresses[name]
 
 
 class Core:
