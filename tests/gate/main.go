@@ -40,7 +40,6 @@ type plan struct {
 	Crowd           int
 	ViaEnvoy        bool   // the clients reach the arbiters only through Envoy
 	RunsAlone       bool   // no other history may compete for the processors
-	RunsInPair      bool   // the history takes half of the job slots
 	Mutant, Planted string // the mutant's name, and the path of its program
 	Database        string
 }
@@ -76,7 +75,7 @@ var (
 	full      = flag.Bool("full", false, "add -proofs, -move, and 300 more faults of leaders and holders")
 	mutate    = flag.String("mutants", "", "add these mutants, with commas in between, or \"all\"")
 	timed     = flag.Bool("timed", false, "also fail if a time misses its target or a session is lost; for quiet machines")
-	jobs      = flag.Int("j", 3*runtime.NumCPU(), "histories that run side by side")
+	jobs      = flag.Int("j", runtime.NumCPU(), "histories that run side by side; each needs a processor")
 	outFlag   = flag.String("out", built("tests/gate/out"), "the folder for histories and the report")
 	again     = flag.String("judge", "", "only judge the history in this folder again")
 )
@@ -110,12 +109,9 @@ func plans(seeds int) (all []plan) {
 			}
 		})
 		for i := range uint64(3) {
-			// Six restores at the same time can overload the machine for a minute.
-			p := add(fmt.Sprint("restore-", i), *firstSeed+i, 1, "restore")
-			p.Age, p.RunsInPair = age, true
+			add(fmt.Sprint("restore-", i), *firstSeed+i, 1, "restore").Age = age
 		}
-		stopped := add("holder-stopped", *firstSeed, 3, "holder-stopped")
-		stopped.TTL, stopped.RunsInPair = 15*time.Second, true
+		add("holder-stopped", *firstSeed, 3, "holder-stopped").TTL = 15 * time.Second
 		add("leader-cut", *firstSeed, 3, "leader-cut").RunsAlone = true
 		add(serverCut, *firstSeed, 3, serverCut).RunsAlone = true
 		add(serverSilent, *firstSeed, 3, serverSilent).RunsAlone = true
@@ -212,21 +208,10 @@ func (v verdict) passed() bool {
 	return v.violation() == nil && v.trouble == ""
 }
 
-// isTight reports whether the plan has a fault that leaves the clients that hold a key
-// permanently (liveness.go) only about a second to renew their leases. Such a history needs
-// spare processor time. On an overloaded machine each answer takes about a second too, and
-// the manual does not promise that a job survives the fault and the overload together.
-func (p plan) isTight() bool {
-	return p.Mutant == "" && (slices.Contains(p.Faults, "blackout") || slices.Contains(p.Faults, "answers-slow"))
-}
-
 // weight is how many of the parallel job slots a history takes.
 func (p plan) weight() int {
 	if p.RunsAlone {
 		return max(*jobs, 1)
-	}
-	if p.RunsInPair || p.isTight() {
-		return max(*jobs/2, 1)
 	}
 	return 1
 }
