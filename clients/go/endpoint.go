@@ -19,7 +19,10 @@ import (
 	"time"
 )
 
-const answerBytesMax = 1 << 20
+const (
+	answerBytesMax = 1 << 20
+	lookupLimit    = 500 * time.Millisecond // how long to wait for DNS if lastIP is known
+)
 
 // An endpoint sends HTTP requests to one arbiter's address. It does not retry; the transport
 // does.
@@ -29,8 +32,7 @@ type endpoint struct {
 	fake       *FakeArbiter  // unless nil, answers in place of the address
 	resolver   *net.Resolver // nil, except in tests
 
-	lastIP       atomic.Pointer[string] // the IP address and port of the last connection
-	isUnresolved atomic.Bool            // the last DNS lookup has failed, or is not answered yet
+	lastIP atomic.Pointer[string] // the IP address and port of the last connection by name
 
 	mu        sync.Mutex
 	pool      *http.Transport // if nil, the next attempt creates a pool
@@ -81,24 +83,40 @@ func (e *endpoint) configureTLS(pool *http.Transport) error {
 	return err
 }
 
-// dial makes a new connection. While DNS fails, every second call connects to the IP address of
-// the last connection instead, so that a lock survives an outage of the name servers. The
-// certificate is still checked against the name.
+// dial makes a new connection. If DNS fails or is slow, it connects to the IP address that the name
+// had before, so that a lock survives an outage of the name servers. A late answer of DNS is kept
+// for the next call. The certificate is still checked against the name.
 func (e *endpoint) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if lastIP := e.lastIP.Load(); lastIP != nil && e.isUnresolved.Swap(false) {
-		return new(net.Dialer).DialContext(ctx, network, *lastIP)
+	var isResolved atomic.Bool
+	var connection net.Conn
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		// Control is called as soon as the name is resolved, before the connection is made.
+		dialer := net.Dialer{Resolver: e.resolver, Control: func(string, string, syscall.RawConn) error {
+			isResolved.Store(true)
+			return nil
+		}}
+		if connection, err = dialer.DialContext(ctx, network, address); err == nil {
+			e.lastIP.Store(new(connection.RemoteAddr().String()))
+		}
+	}()
+	select {
+	case <-done:
+	case <-time.After(lookupLimit):
 	}
-	e.isUnresolved.Store(true)
-	// Control is called as soon as the name has an address, before the connection is made.
-	dialer := net.Dialer{Resolver: e.resolver, Control: func(string, string, syscall.RawConn) error {
-		e.isUnresolved.Store(false)
-		return nil
-	}}
-	connection, err := dialer.DialContext(ctx, network, address)
-	if err == nil {
-		e.lastIP.Store(new(connection.RemoteAddr().String()))
+	lastIP := e.lastIP.Load()
+	if lastIP == nil || isResolved.Load() {
+		<-done
+		return connection, err
 	}
-	return connection, err
+	go func() {
+		if <-done; err == nil {
+			connection.Close()
+		}
+	}()
+	return new(net.Dialer).DialContext(ctx, network, *lastIP)
 }
 
 // reconnect makes later attempts use new connections. Attempts in progress are not interrupted.

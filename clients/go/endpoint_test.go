@@ -38,7 +38,7 @@ func answerWithLoopback(stream net.Conn) {
 	stream.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(reply))), reply...))
 }
 
-func TestTheLastIPAddressIsUsedOnlyWhileDNSFails(t *testing.T) {
+func TestTheLastIPAddressIsUsedWhileDNSFails(t *testing.T) {
 	for _, fault := range []string{"refuses", "is silent"} {
 		t.Run(fault, func(t *testing.T) {
 			arbiter := newAnnouncer(t) // its certificate is also valid for example.com
@@ -58,12 +58,14 @@ func TestTheLastIPAddressIsUsedOnlyWhileDNSFails(t *testing.T) {
 				}
 				return nil, errors.New("no name server")
 			}}
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
 			for _, isDown := range []bool{false, false, true, true} {
 				isFaulty.Store(isDown)
 				endpoint.reconnect()
 				before := queries.Load()
-				r := request{method: http.MethodGet, path: "quick", fits: isDone, limit: 8 * time.Second, hedgeAfter: time.Second}
-				if _, err := client.transport.call(t.Context(), r); err != nil {
+				// The first attempt must work, because a renewal may have no time for a second.
+				if _, err := endpoint.send(ctx, request{method: http.MethodGet, path: "quick"}, false); err != nil {
 					t.Fatal(err)
 				}
 				if !isDown && queries.Load() == before {

@@ -23,10 +23,10 @@ import holdfast
 class Announcer(http.server.ThreadingHTTPServer):
     """Answers that every key is free, and announces a list of arbiters."""
 
-    def __init__(self, context: ssl.SSLContext) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, context: ssl.SSLContext, ip: str, port: int) -> None:
+        super().__init__((ip, port), Handler)
         self.socket = context.wrap_socket(self.socket, server_side=True)
-        self.address = self.announces = f"127.0.0.1:{self.server_port}"
+        self.address = self.announces = f"{ip}:{self.server_port}"
         self.connections: set[Handler] = set()
         self.keys: set[str] = set()  # the last segments of those that were asked for
         self.may_answer_slow = threading.Event()
@@ -68,10 +68,10 @@ class Following(WithArbiter):
         gc.disable()  # it would close the sockets that the client has leaked
         self.addCleanup(gc.enable)
 
-    def serve(self) -> Announcer:
+    def serve(self, ip: str = "127.0.0.1", port: int = 0) -> Announcer:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.config.with_name("ca"), self.config.with_name("key"))
-        server = self.enterContext(Announcer(context))
+        server = self.enterContext(Announcer(context, ip, port))
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         self.addCleanup(server.shutdown)
         return server
@@ -106,27 +106,32 @@ class Following(WithArbiter):
         while connection.recv(4096):
             pass
 
-    def test_last_ip_address_is_used_only_while_dns_fails(self) -> None:
-        server = self.serve()
-        server.announces = ""
-        self.configure(f"arbiter.test:{server.server_port}")
-        addresses = socket.getaddrinfo("127.0.0.1", server.server_port, type=socket.SOCK_STREAM)
-        has_ended = threading.Event()
-        self.addCleanup(has_ended.set)
+    def test_last_ip_address_is_used_while_dns_fails(self) -> None:
+        old = self.serve()
+        new = self.serve("127.0.0.2", old.server_port)
+        old.announces = new.announces = ""
+        self.configure(f"arbiter.test:{old.server_port}")
+        at_old = socket.getaddrinfo("127.0.0.1", old.server_port, type=socket.SOCK_STREAM)
+        at_new = socket.getaddrinfo("127.0.0.2", new.server_port, type=socket.SOCK_STREAM)
+        may_answer = threading.Event()
+        self.addCleanup(may_answer.set)
 
-        def stay_silent(*_: Any, **__: Any) -> None:
-            has_ended.wait()
-            raise socket.gaierror
+        def answer_late(*_: Any, **__: Any) -> Any:
+            may_answer.wait()
+            return at_new
 
         # With HTTP/1.0, each request needs a new connection.
         self.enterContext(mock.patch.object(Handler, "protocol_version", "HTTP/1.0"))
-        dns = self.enterContext(mock.patch("socket.getaddrinfo", return_value=addresses))
+        dns = self.enterContext(mock.patch("socket.getaddrinfo", return_value=at_old))
         client = self.enterContext(holdfast.Client(config=self.config))
-        for fault in None, None, socket.gaierror, socket.gaierror, stay_silent, None:
+        for fault in None, socket.gaierror, answer_late:
             dns.reset_mock()
             dns.side_effect = fault
             self.assertEqual(client.holders(KEY), [])
-            dns.assert_called()
+            dns.assert_called_once()  # so no attempt has failed
+        dns.side_effect = socket.gaierror
+        may_answer.set()
+        until(lambda: client.holders(KEY) == [] and new.keys)
 
     def test_child_of_fork_begins_with_the_newest_list(self) -> None:
         old, new, saved = self.serve(), self.serve(), self.serve()

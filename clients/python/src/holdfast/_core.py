@@ -32,6 +32,7 @@ T = TypeVar("T")
 
 CLEAN_UP_LIMIT = 2.0  # seconds to wait for a withdrawal, or for the closing of a session
 _CLASS_LIFETIME = 10.0  # seconds for which the settings of a class are cached
+_LOOKUP_LIMIT = 0.5  # seconds to wait for DNS if the name has been resolved before
 
 # A child of fork keeps its parent's cores in this set. If they were collected, they might remove
 # their sockets from the epoll instance that the child shares with its parent.
@@ -46,7 +47,6 @@ class _Loop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         super().__init__()
         self._last_addresses: dict[tuple[Any, Any], Any] = {}  # by host and port
-        self._unresolved: set[tuple[Any, Any]] = set()  # the last lookup has failed, or is open
 
     def default_exception_handler(self, context: dict[str, Any]) -> None:
         """Keeps a harmless error of anyio, which httpx uses, out of the program's log.
@@ -64,27 +64,26 @@ class _Loop(asyncio.SelectorEventLoop):
         The usual thread pool refuses work once the main thread has ended, although other
         threads of the program may still hold locks.
 
-        While DNS fails, every second call returns the last result instead, so that a lock
-        survives an outage of the name servers.
+        If DNS fails or is slow, returns the last result instead, so that a lock survives an
+        outage of the name servers. A late answer is kept for the next call.
         """
-        name = host, port
-        if name in self._unresolved and name in self._last_addresses:
-            self._unresolved.remove(name)
-            return self._last_addresses[name]
-        self._unresolved.add(name)
-        found: Future[Any] = Future()
+        found: Future[None] = Future()
         found.set_running_or_notify_cancel()
 
         def look_up() -> None:
             try:
-                found.set_result(socket.getaddrinfo(host, port, **options))
+                self._last_addresses[host, port] = socket.getaddrinfo(host, port, **options)
+                found.set_result(None)
             except Exception as error:
                 found.set_exception(error)
 
         threading.Thread(target=look_up, name="holdfast-lookup", daemon=True).start()
-        self._last_addresses[name] = await asyncio.wrap_future(found)
-        self._unresolved.discard(name)
-        return self._last_addresses[name]
+        if (host, port) in self._last_addresses:
+            with suppress(OSError):  # which includes TimeoutError
+                await asyncio.wait_for(asyncio.wrap_future(found), _LOOKUP_LIMIT)
+        else:
+            await asyncio.wrap_future(found)
+        return self._last_addresses[host, port]
 
 
 class Core:
