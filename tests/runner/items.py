@@ -6,6 +6,10 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from pathlib import Path
 
+# The processors that the containers of one item keep busy. They are missing from its CPU time,
+# because the kernel does not count processes that end together with their PID namespace.
+CONTAINERS_LOAD = 0.4
+
 
 class UsageError(Exception):
     """The command line or one of the tables is wrong."""
@@ -21,12 +25,13 @@ class Item:
     is_idle: bool = False
     is_quiet: bool = False
     is_alone: bool = False
+    has_containers: bool = False
     after: list = field(default_factory=list)  # the items that must end before it starts
 
     @property
     def load(self):
         """How many processors the item is expected to keep busy, on average."""
-        return self.cpu / max(self.wall, 0.1)
+        return self.cpu / max(self.wall, 0.1) + (CONTAINERS_LOAD if self.has_containers else 0)
 
     @property
     def file(self):
@@ -71,11 +76,13 @@ def apply_schedule(source, items):
                     item.is_quiet = True
                 case ["alone"]:
                     item.is_alone = True
+                case ["containers"]:
+                    item.has_containers = True
                 case ["after", name]:
                     item.after.append(items.setdefault(name, Item(name, item.suite)))
                 case _:
-                    raise UsageError(
-                        f"tests/SCHEDULE: {pattern} needs idle, quiet, alone or after ITEM")
+                    raise UsageError(f"tests/SCHEDULE: {pattern} needs idle, quiet, alone, "
+                                     "containers or after ITEM")
 
 
 def select(source, build, arguments):
