@@ -47,9 +47,19 @@ has_told_ends() {
 }
 
 @test "300 jobs that fail together make at most three messages" {
-    local before
+    local before jobs
+    # On a slow machine it takes minutes to start them, so each waits until a FIFO is opened.
+    on web1 'mkfifo go; touch started
+        for n in {1..300}; do
+            lockrun --key=many/jobs/$n -- sh -c "echo >>started; : <go; exit 1" &
+            while (($(wc -l <started) < n - 8)); do sleep 0.1; done
+        done
+        wait' 3>&- &
+    jobs=$!
+    within 600 on web1 '[ "$(wc -l <started)" = 300 ]'
     before=$(count_told '^Holdfast on')
-    on web1 'seq 300 | xargs -P 8 -I N lockrun --key=many/jobs/N -- false || :'
+    on web1 'exec 9>go; rm go'
+    wait $jobs
     sleep 60
     told 1 '^And [0-9]+ more'
     (($(count_told '^Holdfast on') - before <= 3))
