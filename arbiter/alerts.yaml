@@ -105,6 +105,12 @@ groups:
     annotations:
       summary: '{{ $labels.key }} has missed its schedule or its --expect-every.'
       description: lockctl jobs --check says why.
+  - alert: HoldfastJobSlow
+    expr: max without (instance, cluster, state, host, program, cause) (holdfast_job_failures{state="slow"})
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.key }} is taking much longer than usual.'
+      description: lockctl show {{ $labels.key }} says where it runs, and how to stop it.
   - alert: HoldfastJobLineChanged
     expr: max without (instance, cluster, host, program, cause) (holdfast_job_failures{state=~"removed|conflict"})
     labels: {severity: warning}
@@ -125,7 +131,7 @@ groups:
       description: lockctl jobs --check names them; lockctl host revoke retires a host.
   - alert: HoldfastManyJobsFailed
     expr: |
-      max without (instance) (sum without (state) (holdfast_jobs{state=~"failed|lost|overdue|removed|conflict"})
+      max without (instance) (sum without (state) (holdfast_jobs{state=~"failed|lost|overdue|slow|removed|conflict"})
         > count without (key, state, host, program, cause) (holdfast_job_failures))
     labels: {severity: critical}
     annotations:

@@ -346,7 +346,7 @@ static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
         size_t at = 0;
 
         while (at < sum->out.freezes.count &&
-               (strcmp(all[at].prefix, one->prefix) != 0 ||
+               (!hf_freeze_is_same(&all[at], one) ||
                 all[at].until_wall_ms != one->until_wall_ms))
             at++;
         if (at == sum->out.freezes.count) {

@@ -67,10 +67,9 @@ static void log_force(const struct replier *replier,
 }
 
 static void log_freeze(const struct replier *replier,
-                       const struct hf_request *request)
+                       const struct hf_request *request,
+                       const struct hf_freeze *freeze)
 {
-    const struct hf_freeze *freeze = request->out.freezes.items;
-
     context_log(
         replier->context, ARBITER_NOTICE, "%s: prefix=%s by=%s until=%s why=%s",
         request->kind == HF_REQUEST_THAW ? "thaw" : "freeze", freeze->prefix,
@@ -106,8 +105,10 @@ static void count_and_log(struct replier *replier,
         log_force(replier, request->out.forces.items);
     if (request && status == 200 &&
         (kind == HF_REQUEST_FREEZE || kind == HF_REQUEST_THAW) &&
-        request->out.freezes.count && !request->in.freeze.dry_run)
-        log_freeze(replier, request);
+        !request->in.freeze.dry_run) {
+        for (size_t i = 0; i < request->out.freezes.count; i++)
+            log_freeze(replier, request, &request->out.freezes.items[i]);
+    }
     if (!replier->context->options->is_verbose)
         return;
     if (identity_authenticate(replier->context, replier->policy, exchange, who,

@@ -41,7 +41,8 @@ struct hf_force {
 
 /*
  * A freeze: until the given time, no key below `prefix` (hf_key_is_below) is
- * granted.
+ * granted. A freeze is known by its prefix, its author and its reason, so
+ * several can cover the same keys.
  */
 struct hf_freeze {
     char prefix[HF_KEY_SIZE];
@@ -49,9 +50,17 @@ struct hf_freeze {
     char why[HF_NOTE_SIZE];
     int64_t since_wall_ms;
     int64_t until_wall_ms;
+    bool delays; /* Cron's lines wait for its end, instead of being skipped. */
     /* How many of the arbiter's clusters lack this freeze. */
     uint32_t clusters_without;
 };
+
+static inline bool hf_freeze_is_same(const struct hf_freeze *a,
+                                     const struct hf_freeze *b)
+{
+    return strcmp(a->prefix, b->prefix) == 0 && strcmp(a->by, b->by) == 0 &&
+           strcmp(a->why, b->why) == 0;
+}
 
 /* Return who has set the freeze, for people. */
 static inline const char *hf_freeze_author(const struct hf_freeze *freeze)
@@ -92,16 +101,20 @@ struct hf_force_out {
 /* The input of FREEZE, which blocks all grants below a key prefix, and of THAW,
  * which lifts that block. The request's `key` is the prefix. */
 struct hf_freeze_in {
-    int64_t until_wall_ms;  /* FREEZE: the end, within the next 365 days. */
-    char why[HF_NOTE_SIZE]; /* FREEZE: the reason for the freeze. */
-    /* FREEZE: the name of the operator. It is used only if the transport has
-     * not identified the sender. */
+    int64_t until_wall_ms; /* FREEZE: the end, within the next 365 days. */
+    bool delays;           /* FREEZE: as in struct hf_freeze */
+    /* The reason for the freeze. THAW with "" takes any reason, and fails with
+     * USAGE if the caller has several freezes of the prefix. */
+    char why[HF_NOTE_SIZE];
+    bool lifts_others; /* THAW: lift the freezes of every author */
+    /* The name of the operator. It is used only if the transport has not
+     * identified the sender. */
     char by[HF_PERSON_SIZE];
     bool dry_run; /* check, and change nothing */
 };
 
 /*
- * FREEZE returns the new freeze, and THAW the freeze that it has lifted, if
+ * FREEZE returns the new freeze, and THAW those that it has lifted, if
  * any. FREEZE_LIST returns all freezes, or those that cover `key` if that is
  * set.
  */

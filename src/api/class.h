@@ -28,6 +28,7 @@ extern const char *const hf_quota_names[HF_QUOTA_KINDS]; /* "holds", ... */
 #define HF_TTL_LEAST_MS INT64_C(1000)
 #define HF_TTL_MOST_MS INT64_C(86400000)
 #define HF_WAIT_MOST_MS INT64_C(31536000000)
+#define HF_WARN_OFF INT64_C(-1)
 
 /*
  * If the resource that a class guards does not refuse outdated fencing tokens,
@@ -55,6 +56,7 @@ struct hf_class {
     int64_t wait_max_ms;
     /* How long a job may hold a key; 0 means no limit. */
     int64_t hold_max_ms;
+    int64_t warn_after_ms; /* as in struct hf_job_run */
     /* The period in which lockrun runs a job once (api/period.h),
      * HF_PERIOD_OFF, or 0 if it is not set; see hf_class_has_default_period. */
     int64_t once_per_ms;

@@ -13,6 +13,14 @@ enum {
     HF_CRON_LIST_JOBS_MAX = 100
 };
 
+/* A shorter time without service, such as an election, is no outage. */
+#define HF_OUTAGE_MS INT64_C(60000)
+/* A delayed run asks at least once a minute. So it has started within this time
+ * after what has delayed it is over. */
+#define HF_DELAYED_RUN_MS INT64_C(120000)
+/* No run is delayed for longer. */
+#define HF_DELAY_MOST_MS INT64_C(3600000)
+
 /* What the crontabs of one user on one host say about a job. */
 struct hf_cron_job {
     char key[HF_KEY_SIZE];
@@ -35,7 +43,7 @@ struct hf_cron_job {
 };
 
 /* The input of CRON_SYNC. A list is deleted if it has no job, problem or
- * unwatched line. */
+ * unwatched line, unless it is root's on an ephemeral host. */
 struct hf_cron_list {
     char host[HF_HOST_SIZE];
     char machine[HF_KEY_HASH_SIZE];

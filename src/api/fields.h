@@ -49,6 +49,7 @@ struct hf_wire_problem {
     /* The arbiter's version; sent only with the code "usage". */
     char version[32];
     bool unsettled; /* see struct hf_request */
+    bool may_pass;  /* see struct hf_request */
     bool foreign;   /* is_foreign of struct hf_request */
 };
 
@@ -68,6 +69,7 @@ extern const struct hf_field hf_wire_problem_fields[];
         HF_CLASS_MEMBER("wait_default_ms", wait_default_ms, I64),              \
         HF_CLASS_MEMBER("wait_max_ms", wait_max_ms, I64),                      \
         HF_CLASS_MEMBER("hold_max_ms", hold_max_ms, I64),                      \
+        HF_CLASS_MEMBER("warn_after_ms", warn_after_ms, I64),                  \
         HF_CLASS_MEMBER("once_per_ms", once_per_ms, I64),                      \
         HF_CLASS_MEMBER("slots", slots, I64),                                  \
         HF_CLASS_MEMBER("keep_output", keep_output, BOOL),                     \
@@ -108,6 +110,9 @@ extern const struct hf_field hf_policy_head_fields[];
                     OPTIONAL),                                                 \
         HF_FIELD_AS(prefix "may_repeat", type, at may_repeat, BOOL, OPTIONAL), \
         HF_FIELD_AS(prefix "service", type, at is_service, BOOL, OPTIONAL),    \
+        HF_FIELD_AS(prefix "worker", type, at is_worker, BOOL, OPTIONAL),      \
+        HF_FIELD_AS(prefix "warn_after_ms", type, at warn_after_ms, I64,       \
+                    OPTIONAL),                                                 \
         HF_FIELD_AS(prefix "bystander", type, at is_bystander, BOOL,           \
                     OPTIONAL),                                                 \
         HF_FIELD_AS(prefix "expected", type, at is_expected, BOOL, OPTIONAL)

@@ -72,6 +72,9 @@ struct hf_job_run {
     /* For a run that an outage has delayed: the time for which cron started it.
      * It is a duplicate if any run has started since. Otherwise 0. */
     int64_t scheduled_ms;
+    /* The run is slow after this long, up to HF_WAIT_MOST_MS, or never with
+     * HF_WARN_OFF. With 0 its class decides, or else the job's earlier runs. */
+    int64_t warn_after_ms;
     /* Only a run that has succeeded uses up the period. Without a period: a
      * success of this run counts for the runs that have one. */
     bool until_success;
@@ -82,6 +85,8 @@ struct hf_job_run {
     bool is_expected;
     /* The run need not end to succeed; see HF_SERVICE_HEALTHY_MS. */
     bool is_service;
+    /* Cron only keeps the run alive, as with --expect-every=off. */
+    bool is_worker;
     /* No scheduler has started the run, and it is no listed line. If the key is
      * that of a listed job, the run takes only the lock and the period. */
     bool is_bystander;
@@ -90,6 +95,12 @@ struct hf_job_run {
      */
     uint64_t owner;
 };
+
+/* Return whether the run is not meant to end. */
+static inline bool hf_job_run_is_endless(const struct hf_job_run *run)
+{
+    return run->is_service || run->is_worker;
+}
 
 /* A run that was granted its key, and who ran it, as in struct hf_holder. */
 struct hf_job_start {

@@ -106,9 +106,22 @@ struct hf_job_info {
     uint32_t listing_hosts;
     /* The next scheduled time that no period or freeze skips, or 0. */
     int64_t next_ms;
-    /* During a freeze, the first scheduled time that has passed since the last
-     * run, or 0. */
+    /* The first scheduled time since the last run that a freeze has skipped, or
+     * 0; and since when it is certain that the freeze has ended without a run,
+     * or 0. */
     int64_t skipped_ms;
+    int64_t resumed_ms;
+    /* As from hf_misses_recent in core/job/misses.h; and the last such time, or
+     * 0 if an earlier run was still going on then. */
+    uint32_t misses;
+    int64_t missed_ms;
+    /* When the job last succeeded, and how long it usually takes; or 0. */
+    int64_t success_ms;
+    int64_t usual_ms;
+    /* Of the run in progress: when it got the key, by the service's clock, and
+     * after how long it is slow, or 0 for never. */
+    int64_t running_since_ms;
+    int64_t slow_after_ms;
     char cluster[HF_CLUSTER_NAME_SIZE];
     struct hf_recovery recovery;
     bool is_hidden; /* A class hides the key from some clients. */
@@ -138,9 +151,11 @@ struct hf_job_query {
     char host[HF_IDENTITY_SIZE];
     /* The states to list, separated by commas; "" means all but "retired". */
     char states[96];
-    /* If not 0, also list the jobs of other states whose recovery.at_ms is at
-     * least this. */
+    /* If not 0, also list the jobs of other states whose recovery.at_ms or
+     * resumed_ms is at least this. */
     int64_t recovered_since_ms;
+    /* If not 0, also those of which a miss was counted then or later. */
+    int64_t missed_since_ms;
     char after[HF_KEY_SIZE]; /* the last key of the previous page */
     /* The most jobs in the answer; 0 means HF_JOBS_PAGE. Not on the wire. */
     uint32_t limit;

@@ -146,6 +146,10 @@ struct hf_request {
     /* With FAILED: operators have revoked the session. Stop the job, and then
      * release its key. */
     bool revoked;
+    /* With FAILED or BUSY: the cause may pass by itself, whatever the error is.
+     * It is a freeze that delays, a hold that an outage may have left behind,
+     * or the lack of any answer over the network. */
+    bool may_pass;
     /* With FAILED: the key and the session are in different clusters. */
     bool is_misdirected;
     /* With FAILED, LOST or NOT_HELD, in an arbiter: its store may not be the

@@ -47,6 +47,7 @@ static enum hf_err add_problem(const struct hf_error *error,
         .code = (int)error->code,
         .unsettled = request && request->unsettled,
         .revoked = request && request->revoked,
+        .may_pass = request && request->may_pass,
         .foreign = request && request->is_foreign,
     };
 
@@ -180,17 +181,25 @@ bool hf_wire_read_problem(int status, const char *body, size_t size,
     return problem.unsettled;
 }
 
-bool hf_wire_is_foreign(const char *body, size_t size)
+/* Return only the flags of an answer, which need not be an error. */
+static struct hf_wire_problem read_flags(const char *body, size_t size)
 {
     static const struct hf_field fields[] = {
+        HF_FIELD(struct hf_wire_problem, may_pass, BOOL, OPTIONAL),
         HF_FIELD(struct hf_wire_problem, foreign, BOOL, OPTIONAL),
         HF_FIELD_IGNORE_OTHERS,
     };
     struct hf_wire_problem problem = {.foreign = false};
     struct hf_error ignored;
 
-    return size && !hf_field_decode(fields, body, size, &problem, &ignored) &&
-           problem.foreign;
+    if (size)
+        (void)hf_field_decode(fields, body, size, &problem, &ignored);
+    return problem;
+}
+
+bool hf_wire_is_foreign(const char *body, size_t size)
+{
+    return read_flags(body, size).foreign;
 }
 
 /*
@@ -279,6 +288,7 @@ static void read_answer(struct hf_request *request, int status,
         request->answer = HF_ANSWER_FAILED;
         request->unsettled =
             hf_wire_read_problem(status, body, size, &request->error);
+        request->may_pass = read_flags(body, size).may_pass;
         return;
     }
     if (!row->out->name || status == 204)

@@ -13,7 +13,7 @@
 
 #include "base/buf.h"
 
-enum { TABLE_COLUMNS_MAX = 16, TABLE_ROWS_MAX = 1 << 22 };
+enum { TABLE_COLUMNS_MAX = 20, TABLE_ROWS_MAX = 1 << 22 };
 
 struct table_column {
     const char *title; /* NULL ends a list of columns */

@@ -79,8 +79,6 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.freeze.epoch);
         hf_value_clear(&op->u.freeze.action);
         hf_value_clear(&op->u.freeze.past);
-    } else if (op->kind == &hf_op_job_list) {
-        free(op->u.job_list.past_freezes.list);
     } else if (op->kind == &hf_op_enrollment) {
         hf_value_clear(&op->u.enrollment.value);
         hf_value_clear(&op->u.enrollment.host);
@@ -148,6 +146,7 @@ void hf_core_free(struct hf_core *core)
     hf_job_index_clear(&core->jobs);
     free(core->lost_shares.items);
     free(core->seal.freezes.list);
+    free(core->seal.past_freezes.list);
     hf_timers_clear(&core->timers);
     hf_buf_clear(&core->trace);
     free(core->refusals);

@@ -288,7 +288,6 @@ struct hf_op {
             bool lists[HF_JOB_STATES]; /* the states that are listed */
             bool has_reread_seal;
             struct hf_index_wait wait;
-            struct hf_freezes past_freezes;
             size_t capacity;          /* of the answer's list */
             char cursor[HF_KEY_SIZE]; /* the next key to examine */
         } job_list;

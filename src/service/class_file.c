@@ -88,17 +88,23 @@ static enum hf_err read_duration(struct reader *reader,
 {
     struct hf_error inner;
     struct hf_duration duration;
-    int64_t ms;
+    bool takes_off = field->least == HF_WARN_OFF;
+    int64_t least = takes_off ? HF_TTL_LEAST_MS : field->least;
+    int64_t ms = HF_WARN_OFF;
 
+    if (takes_off && strcmp(hf_yaml_boolean(node->text), "false") == 0) {
+        memcpy(to, &ms, sizeof(ms));
+        return HF_ERR_OK;
+    }
     if (hf_duration_parse(node->text, &duration, &inner))
         return hf_yaml_error(&reader->yaml, node->mark, reader->error, "%s: %s",
                              field->path, inner.text);
     ms = hf_duration_to_ms_up(duration);
-    if (ms < field->least || ms > field->most)
+    if (ms < least || ms > field->most)
         return hf_yaml_error(
             &reader->yaml, node->mark, reader->error,
             "%s: %.64s is out of range (%s to %s)", field->path, node->text,
-            hf_duration_print(hf_duration_ms(field->least)).text,
+            hf_duration_print(hf_duration_ms(least)).text,
             hf_duration_print(hf_duration_ms(field->most)).text);
     memcpy(to, &ms, sizeof(ms));
     return HF_ERR_OK;
@@ -609,7 +615,9 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
     switch (field->kind) {
     case HF_CLASS_FIELD_DURATION:
         ms = span_of(class, field);
-        if (ms < field->least)
+        if (ms == HF_WARN_OFF)
+            return hf_buf_add_str(to, "off");
+        if (!ms && field->least)
             return hf_buf_add_str(to, "none");
         return hf_buf_add_str(to, hf_duration_print(hf_duration_ms(ms)).text);
     case HF_CLASS_FIELD_COUNT:

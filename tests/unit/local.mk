@@ -30,6 +30,7 @@ unit_programs = \
 	tests/unit/test_force \
 	tests/unit/test_history \
 	tests/unit/test_job \
+	tests/unit/test_job_status \
 	tests/unit/test_job_index \
 	tests/unit/test_json \
 	tests/unit/test_key \
@@ -260,6 +261,7 @@ tests_unit_test_core_load_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_access_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_enrollment_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_force_LDADD = $(tests_unit_test_core_load_LDADD)
+tests_unit_test_job_status_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_cron_expiry_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_job_LDADD = $(tests_unit_test_core_load_LDADD)
 tests_unit_test_job_index_LDADD = $(tests_unit_test_core_load_LDADD)

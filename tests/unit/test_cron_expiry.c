@@ -29,7 +29,8 @@ static void call(struct hf_request *request)
     load_ask(&load, request);
     while (load.answers == answers)
         load_pass(&load, hf_duration_ms(10));
-    assert_int_equal(request->answer, HF_ANSWER_DONE);
+    if (request->answer != HF_ANSWER_DONE)
+        fail_msg("%s", request->error.text);
 }
 
 static bool find_revocation(const void *revocations, const char *identity,
@@ -121,7 +122,7 @@ static uint64_t count_silent_with_jobs(void)
     return count;
 }
 
-static void begin(const char *key)
+static void begin_with(const char *key)
 {
     load_open_arbiter(&load);
     load.classes.find_revocation = find_revocation;
@@ -134,6 +135,11 @@ static void begin(const char *key)
     have_one_name = false;
     listed[0] = key;
     listed[1] = NULL;
+}
+
+static void begin(const char *key)
+{
+    begin_with(key);
     pass(20);
     check(HF_JOB_NEW, 1, 0);
 }
@@ -381,6 +387,27 @@ static void an_ephemeral_host_leaves_and_returns_without_alarm(void **state)
     load_close(&load);
 }
 
+static void an_ephemeral_host_takes_its_unlisted_jobs_with_it(void **state)
+{
+    struct hf_request expect = {.kind = HF_REQUEST_EXPECT,
+                                .class_name = "batch",
+                                .key = "local/cert:web1/m0/0/default/tidy",
+                                .in.acquire.every_ms = 10 * HF_PERIOD_MINUTE};
+
+    (void)state;
+    begin_with("");
+    caller.is_ephemeral = true;
+    call(&expect);
+    hf_request_clear(&expect);
+    pass(5);
+    listed[0] = NULL;
+    pass(14);
+    check(HF_JOB_OK, 1, 0);
+    pass(3);
+    check(HF_JOB_RETIRED, 0, 0);
+    load_close(&load);
+}
+
 static void the_fleet_job_of_an_ephemeral_host_stays_a_problem(void **state)
 {
     (void)state;
@@ -388,7 +415,7 @@ static void the_fleet_job_of_an_ephemeral_host_stays_a_problem(void **state)
     caller.is_ephemeral = true;
     list_often_and_die();
     pass(14);
-    check(HF_JOB_OVERDUE, 1, 0);
+    check(HF_JOB_NEW, 1, 0);
     pass(2);
     check(HF_JOB_REMOVED, 0, 0);
     load_close(&load);
@@ -458,6 +485,7 @@ int main(void)
         cmocka_unit_test(a_revocation_also_retires_an_unlisted_job),
         cmocka_unit_test(a_replacement_drops_only_a_machine_that_is_gone),
         cmocka_unit_test(an_ephemeral_host_leaves_and_returns_without_alarm),
+        cmocka_unit_test(an_ephemeral_host_takes_its_unlisted_jobs_with_it),
         cmocka_unit_test(the_fleet_job_of_an_ephemeral_host_stays_a_problem),
         cmocka_unit_test(a_renamed_host_keeps_its_jobs),
         cmocka_unit_test(neither_an_outage_nor_a_step_of_the_clock_counts),

@@ -70,6 +70,19 @@ static struct phrase path_of(uid_t uid)
     return phrase_of(HF_SCHEDULE_FOLDER "/%u", (unsigned)uid);
 }
 
+/* Renews the file's date if it already has the text. That needs no room on the
+ * disk. */
+static bool renew_if_unchanged(const char *path, const struct hf_buf *text)
+{
+    struct hf_buf old = HF_BUF_INIT(HF_SCHEDULE_FILE_MAX);
+    bool is_same = !hf_file_read(AT_FDCWD, path, &old) &&
+                   old.size == text->size &&
+                   memcmp(old.data, text->data, old.size) == 0;
+
+    hf_buf_clear(&old);
+    return is_same && !utimensat(AT_FDCWD, path, NULL, 0);
+}
+
 /* Returns 0 or an errno. */
 static int write_for_user(uid_t uid, const struct hf_buf *text)
 {
@@ -77,6 +90,8 @@ static int write_for_user(uid_t uid, const struct hf_buf *text)
     struct hf_temp_file file;
     int errnum = text->failed ? ENOMEM : hf_cron_make_folder();
 
+    if (!errnum && renew_if_unchanged(path.text, text))
+        return 0;
     if (!errnum)
         errnum = hf_file_begin(&file, AT_FDCWD, path.text, 0400);
     if (errnum)
@@ -338,6 +353,9 @@ static int sync_all(const struct sync *sync)
         if (has_list(&users[i]))
             status = first_failure(status, send_jobs(sync, users[i].uid));
     }
+    /* That is how the arbiters know that an ephemeral host is still there. */
+    if (!has_list(host_jobs_of(&sync->all, 0)))
+        status = first_failure(status, send_no_jobs(sync, 0, ""));
     return first_failure(status, delete_old_lists(sync));
 }
 

@@ -33,6 +33,8 @@ static const struct table_column columns[] = {
     {.title = "OUTCOME", .drop = 5},
     {.title = "AGO", .is_right = true},
     {.title = "RAN", .is_right = true, .drop = 4},
+    {.title = "USUAL", .is_right = true, .drop = 3},
+    {.title = "MISSED", .is_right = true, .drop = 2},
     {.title = "RUNS", .is_right = true},
     {.title = "FAILED", .is_right = true},
     {.title = "REFUSED", .is_right = true, .drop = 1},
@@ -244,6 +246,10 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
     table_add(table, !shows_current && result->ending
                          ? history_duration(result->ran_ms).text
                          : "");
+    table_add(table, job->info.usual_ms
+                         ? history_duration(job->info.usual_ms).text
+                         : "");
+    add_count(table, job->info.misses);
     add_count(table, sum.runs);
     add_count(table, sum.failures);
     add_count(table, refused_find(&listing->refused, key, job->owner)->refused);
@@ -300,6 +306,17 @@ static void print_problem(struct lockctl *ctl, const struct listing *listing,
     jobs_read_output(ctl, &job->info, output);
     for (char *rest = output; rest && *rest;)
         (void)hf_buf_printf(&ctl->out, "  | %s\n", strsep(&rest, "\n"));
+}
+
+static void print_skipped(struct lockctl *ctl, const struct history_jobs *jobs)
+{
+    for (size_t i = 0; i < jobs->count; i++) {
+        const struct hf_job_info *job = &jobs->list[i].info;
+
+        if (job->skipped_ms)
+            hf_escape_line(&ctl->out, "%s: a pause has skipped its run of %s",
+                           hf_job_name(job), time_print(job->skipped_ms).text);
+    }
 }
 
 static void add_counts_json(const struct listing *listing,
@@ -507,6 +524,8 @@ static int print_jobs(struct lockctl *ctl, struct listing *listing)
         print_table(ctl, listing);
     for (size_t i = 0; !ctl->options.is_json && i < problems; i++)
         print_problem(ctl, listing, &jobs->list[i]);
+    if (!ctl->options.is_json && !is_check)
+        print_skipped(ctl, jobs);
     problems += print_hosts(ctl, &listing->hosts);
     if (!is_known && (is_check || listing->history.is_exact_key ||
                       job_is_name(listing->operand)))

@@ -11,12 +11,14 @@
 #include <unistd.h>
 
 #include "api/fields.h"
+#include "base/escape.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
 #include "cli/time_range.h"
 #include "cli/user.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/locks/drain.h"
 #include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/read/job_name.h"
 #include "cmd/lockctl/read/jobs.h"
@@ -83,6 +85,7 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
         {.title = "PREFIX", .folds = true},
         {.title = "SINCE", .drop = 1},
         {.title = "UNTIL"},
+        {.title = "LINES"},
         {.title = "BY"},
         {.title = "WHY"},
         {.title = NULL},
@@ -96,6 +99,7 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
         table_add(&table, name_of(freeze->prefix));
         table_add(&table, time_print(freeze->since_wall_ms).text);
         table_add(&table, time_print(freeze->until_wall_ms).text);
+        table_add(&table, freeze->delays ? "wait" : "");
         table_add(&table, hf_freeze_author(freeze));
         table_add(&table, freeze->why);
     }
@@ -166,10 +170,8 @@ int freeze_list(struct lockctl *ctl)
     return 0;
 }
 
-/* An error leaves the list empty, because it must not keep a freeze in force.
- */
-static void list_skipped(struct lockctl *ctl, const char *prefix,
-                         struct hf_buf *to)
+/* An error leaves the list empty, because the freeze is lifted anyway. */
+static void list_skipped(struct lockctl *ctl, const char *prefix)
 {
     const struct job_query query = {.skips_other_users = true};
     struct history history = {.key = prefix};
@@ -180,49 +182,62 @@ static void list_skipped(struct lockctl *ctl, const char *prefix,
     for (size_t i = 0; i < history.jobs.count; i++) {
         const struct hf_job_info *job = &history.jobs.list[i].info;
 
-        if (job->skipped_ms)
-            (void)hf_buf_printf(to, "it has skipped %s, which was due at %s\n",
-                                hf_job_name(job),
-                                time_print(job->skipped_ms).text);
+        if (job->skipped_ms && hf_key_is_below(job->last.key, prefix))
+            hf_escape_line(&ctl->out, "it has skipped %s, which was due at %s",
+                           hf_job_name(job), time_print(job->skipped_ms).text);
     }
     history_clear(&history);
 }
 
-static int freeze_or_thaw(struct lockctl *ctl, struct hf_request *request,
-                          struct hf_buf *skipped)
+static bool is_among(const struct hf_freeze *freeze,
+                     const struct hf_freeze_out *lifted)
 {
-    bool is_dry = ctl->options.is_dry_run;
-    struct hf_error error;
+    for (size_t i = 0; i < lifted->count; i++) {
+        if (hf_freeze_is_same(freeze, &lifted->items[i]))
+            return true;
+    }
+    return false;
+}
 
-    request->in.freeze.dry_run = is_dry;
-    if (read_prefix(ctl, request->key, &error) ||
-        lockctl_open(ctl, is_dry, &error) ||
-        check_for_jobs(ctl, request, &error))
-        return lockctl_fail(&error);
-    if (skipped && !ctl->options.is_json)
-        list_skipped(ctl, request->key, skipped);
-    if (lockctl_call(ctl, request, &error))
-        return lockctl_fail(&error);
-    if (!request->out.freezes.count) {
-        lockctl_note("there is no freeze of %s; see lockctl ls --frozen",
-                     name_of(request->key));
-        return hf_err_status(HF_ERR_NOT_HELD);
+/* Names the freezes that cover some of the keys after `thaw`. Returns whether
+ * one of them has its prefix. */
+static bool note_remaining(struct lockctl *ctl, const struct hf_request *thaw)
+{
+    struct hf_request list = {.kind = HF_REQUEST_FREEZE_LIST};
+    bool has_same_prefix = false;
+    struct hf_error ignored;
+
+    (void)lockctl_call(ctl, &list, &ignored);
+    for (size_t i = 0; i < list.out.freezes.count; i++) {
+        const struct hf_freeze *one = &list.out.freezes.items[i];
+
+        if (is_among(one, &thaw->out.freezes) ||
+            (!hf_key_is_below(thaw->key, one->prefix) &&
+             !hf_key_is_below(one->prefix, thaw->key)))
+            continue;
+        lockctl_note("%s stays frozen until %s by %s (%s)",
+                     name_of(one->prefix), time_print(one->until_wall_ms).text,
+                     hf_freeze_author(one), one->why);
+        has_same_prefix |= strcmp(one->prefix, thaw->key) == 0;
     }
-    if (ctl->options.is_json) {
-        print_json(ctl, request);
-    } else if (skipped) {
-        (void)hf_buf_printf(&ctl->out, "%s the freeze of %s\n%s",
-                            is_dry ? "would lift" : "lifted",
-                            name_of(request->key),
-                            skipped->size ? skipped->data : "");
-    } else {
-        (void)hf_buf_printf(
-            &ctl->out, "%s %s in %s until %s; running jobs go on\n",
-            is_dry ? "would freeze" : "froze", name_of(request->key),
-            ctl->transport->name,
-            time_print(request->out.freezes.items->until_wall_ms).text);
-    }
-    return 0;
+    hf_request_clear(&list);
+    return has_same_prefix;
+}
+
+static enum hf_err send_change(struct lockctl *ctl, struct hf_request *request,
+                               struct hf_error *error)
+{
+    struct hf_freeze_in *input = &request->in.freeze;
+
+    input->dry_run = ctl->options.is_dry_run;
+    snprintf(input->why, sizeof(input->why), "%s",
+             ctl->options.why ? ctl->options.why : "");
+    snprintf(input->by, sizeof(input->by), "%s", hf_user_name(geteuid()).text);
+    if (read_prefix(ctl, request->key, error) ||
+        lockctl_open(ctl, input->dry_run, error) ||
+        check_for_jobs(ctl, request, error))
+        return error->code;
+    return lockctl_call(ctl, request, error);
 }
 
 int lockctl_freeze(struct lockctl *ctl)
@@ -230,6 +245,7 @@ int lockctl_freeze(struct lockctl *ctl)
     struct hf_request *request = lockctl_request(ctl, HF_REQUEST_FREEZE);
     struct hf_freeze_in *input = &request->in.freeze;
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
+    bool waits = ctl->options.awaits_jobs && !ctl->options.is_dry_run;
     struct hf_error error;
 
     if (!ctl->options.until || !ctl->options.why)
@@ -239,17 +255,51 @@ int lockctl_freeze(struct lockctl *ctl)
     if (hf_time_parse_future(ctl->options.until, now_ms, &input->until_wall_ms,
                              &error))
         return lockctl_failf(error.code, "--until: %s", error.text);
-    snprintf(input->why, sizeof(input->why), "%s", ctl->options.why);
-    snprintf(input->by, sizeof(input->by), "%s", hf_user_name(geteuid()).text);
-    return freeze_or_thaw(ctl, request, NULL);
+    input->delays = ctl->options.delays;
+    if (send_change(ctl, request, &error) ||
+        (waits && drain_await(ctl, request->key, input->until_wall_ms, &error)))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json)
+        print_json(ctl, request);
+    else
+        (void)hf_buf_printf(&ctl->out, "%s %s in %s until %s; %s\n",
+                            input->dry_run ? "would freeze" : "froze",
+                            name_of(request->key), ctl->transport->name,
+                            time_print(input->until_wall_ms).text,
+                            waits ? "no job is running" : "running jobs go on");
+    return 0;
 }
 
 int lockctl_thaw(struct lockctl *ctl)
 {
-    struct hf_buf skipped = HF_BUF_INIT(SIZE_MAX / 4);
-    int status =
-        freeze_or_thaw(ctl, lockctl_request(ctl, HF_REQUEST_THAW), &skipped);
+    struct hf_request *request = lockctl_request(ctl, HF_REQUEST_THAW);
+    const struct hf_freeze_out *lifted = &request->out.freezes;
+    struct hf_error error;
+    bool has_other;
 
-    hf_buf_clear(&skipped);
-    return status;
+    request->in.freeze.lifts_others = ctl->options.is_forced;
+    if (send_change(ctl, request, &error))
+        return lockctl_fail(&error);
+    has_other = note_remaining(ctl, request);
+    if (!lifted->count) {
+        if (has_other)
+            lockctl_note("no freeze was lifted; give its --reason, and --force "
+                         "if it is somebody else's");
+        else
+            lockctl_note("there is no freeze of %s; see lockctl ls --frozen",
+                         name_of(request->key));
+        return hf_err_status(HF_ERR_NOT_HELD);
+    }
+    if (ctl->options.is_json) {
+        print_json(ctl, request);
+        return 0;
+    }
+    for (size_t i = 0; i < lifted->count; i++)
+        hf_escape_line(&ctl->out, "%s the freeze of %s by %s (%s)",
+                       ctl->options.is_dry_run ? "would lift" : "lifted",
+                       name_of(request->key),
+                       hf_freeze_author(&lifted->items[i]),
+                       lifted->items[i].why);
+    list_skipped(ctl, request->key);
+    return 0;
 }

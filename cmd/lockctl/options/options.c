@@ -117,6 +117,15 @@ static const struct hf_opt freeze_options[] = {
         .summary = "The reason, which refused jobs print. Required.",
         .help = "The reason for the freeze. Each job that is refused prints "
                 "it. Required.")
+    OPT(delays, FLAG, .names = "delay",
+        .summary = "Let cron's lines wait, and run afterwards.",
+        .help = "Let the lines of cron wait, as in an outage, and run when the "
+                "freeze has ended. A line waits until halfway to its next "
+                "time, and for an hour at most. This needs an arbiter.")
+    OPT(awaits_jobs, FLAG, .names = "wait",
+        .summary = "Return when the running jobs have ended.",
+        .help = "Return when the running jobs have ended, except for services "
+                "and workers. If the freeze ends first, exit with 75.")
     OPT(covers_all_keys, FLAG, .names = "all-keys",
         .summary = "Freeze all keys, instead of a PREFIX.",
         .help = "Freeze all keys, instead of a PREFIX.")
@@ -125,6 +134,14 @@ static const struct hf_opt freeze_options[] = {
 };
 
 static const struct hf_opt thaw_options[] = {
+    OPT(why, TEXT, .names = "reason", .argument = "TEXT", .least = 1,
+        .most = 200,
+        .summary = "Lift only the freeze with this reason.",
+        .help = "Lift only the freeze with this reason. That is required if "
+                "you have several freezes of PREFIX.")
+    OPT(is_forced, FLAG, .names = "force",
+        .summary = "Also lift the freezes of others.",
+        .help = "Also lift the freezes of PREFIX that others have set.")
     OPT(covers_all_keys, FLAG, .names = "all-keys",
         .summary = "Lift the freeze that was set with --all-keys.",
         .help = "Lift the freeze that was set with --all-keys.")

@@ -53,6 +53,8 @@ struct lockctl_options {
     bool is_unwitnessed;
     bool lists_waiters;
     bool lists_freezes;
+    bool delays;
+    bool awaits_jobs;
     bool lists_approved;
     bool covers_all_keys;
     bool is_rebuilt;

@@ -41,6 +41,7 @@ static enum hf_err read_pages(struct lockctl *ctl, struct history *history,
     snprintf(in->search, sizeof(in->search), "%s",
              query->search ? query->search : "");
     in->recovered_since_ms = query->recovered_since_ms;
+    in->missed_since_ms = query->missed_since_ms;
     if (own && own->count) {
         crontabs.jobs = own->jobs;
         crontabs.job_count = own->count;

@@ -11,6 +11,7 @@ struct job_query {
     const char *states;         /* as in struct hf_job_query, or NULL */
     const char *search;         /* as in struct hf_job_query, or NULL */
     int64_t recovered_since_ms; /* as in struct hf_job_query */
+    int64_t missed_since_ms;    /* likewise */
     size_t enough;   /* Read no further page after so many jobs; 0 reads all. */
     bool wants_past; /* Also read the past runs in the stores of other users. */
     bool skips_other_users;

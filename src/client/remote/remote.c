@@ -533,6 +533,7 @@ static bool handle_result(struct remote *remote, struct flight *flight,
     if (!call) {
         request->answer = HF_ANSWER_FAILED;
         request->unsettled = failover->is_unsettled;
+        request->may_pass = !failover->http->is_local;
         (void)hf_failover_error(failover, &request->error);
         return true;
     }

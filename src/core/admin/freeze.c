@@ -8,7 +8,6 @@
  */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "base/field.h"
 #include "base/utc.h"
@@ -22,6 +21,7 @@ static const struct hf_field freeze_fields[] = {
     HF_FIELD(struct hf_freeze, why, TEXT, ALWAYS),
     HF_FIELD(struct hf_freeze, since_wall_ms, I64, ALWAYS),
     HF_FIELD(struct hf_freeze, until_wall_ms, I64, ALWAYS),
+    HF_FIELD(struct hf_freeze, delays, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 
@@ -48,7 +48,7 @@ static enum hf_err freeze_all(struct hf_freezes *freezes)
     *freezes->list = (struct hf_freeze){
         .by = "Holdfast",
         .why = "the list of freezes cannot be read; upgrade, or discard it "
-               "with lockctl thaw --all-keys",
+               "with lockctl thaw --all-keys --force",
         .until_wall_ms = INT64_MAX / 1000000,
     };
     return HF_ERR_OK;
@@ -75,31 +75,53 @@ enum hf_err hf_freezes_decode(const struct hf_record *found,
 }
 
 enum hf_err hf_freezes_decode_past(const struct hf_record *found,
-                                   struct hf_freezes *past)
+                                   struct hf_freezes *past,
+                                   struct hf_error *error)
 {
     enum hf_err err = HF_ERR_OK;
 
+    free(past->list);
+    *past = (struct hf_freezes){.list = NULL};
     if (found)
         err = hf_field_decode(record_fields, found->value.data,
                               found->value.size, past, NULL);
     past->version = HF_RECORD_VERSION;
-    return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
+    return err == HF_ERR_NOMEM
+               ? hf_error_set(error, err, "out of memory for the freezes")
+               : HF_ERR_OK;
 }
 
-int64_t hf_freezes_end(const struct hf_freezes *freezes, const char *key,
-                       int64_t from_ms, int64_t to_ms)
+static bool covers(const struct hf_freeze *freeze, const char *key,
+                   struct hf_freeze_span span)
 {
-    int64_t end_ms = 0;
+    return freeze->since_wall_ms <= span.to_ms &&
+           freeze->until_wall_ms > span.from_ms &&
+           hf_key_is_below(key, freeze->prefix);
+}
+
+const struct hf_freeze *hf_freezes_last(const struct hf_freezes *freezes,
+                                        const char *key,
+                                        struct hf_freeze_span span)
+{
+    const struct hf_freeze *last = NULL;
 
     for (size_t i = 0; i < freezes->count; i++) {
-        const struct hf_freeze *freeze = &freezes->list[i];
-
-        if (freeze->since_wall_ms <= to_ms &&
-            freeze->until_wall_ms > MAX(from_ms, end_ms) &&
-            hf_key_is_below(key, freeze->prefix))
-            end_ms = freeze->until_wall_ms;
+        if (covers(&freezes->list[i], key, span)) {
+            last = &freezes->list[i];
+            span.from_ms = last->until_wall_ms;
+        }
     }
-    return end_ms;
+    return last;
+}
+
+bool hf_freezes_skip(const struct hf_freezes *freezes, const char *key,
+                     struct hf_freeze_span span)
+{
+    for (size_t i = 0; i < freezes->count; i++) {
+        if (!freezes->list[i].delays && covers(&freezes->list[i], key, span))
+            return true;
+    }
+    return false;
 }
 
 enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
@@ -109,22 +131,29 @@ enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
                            to);
 }
 
+static bool outranks(const struct hf_freeze *a, const struct hf_freeze *b)
+{
+    if (!b)
+        return true;
+    return a->delays != b->delays ? b->delays
+                                  : a->until_wall_ms > b->until_wall_ms;
+}
+
 const struct hf_freeze *hf_freeze_find(const struct hf_core *core,
                                        const char *key)
 {
     const struct hf_freezes *freezes = &core->seal.freezes;
     const struct hf_freeze *found = NULL;
-    int64_t until = core->wall.ns / 1000000;
+    /* The clock that has dated its beginning may be ahead of ours. */
+    const struct hf_freeze_span from_now = {core->wall.ns / 1000000, INT64_MAX};
 
     /* Notifications go on while everything is frozen. */
     if (strcmp(key, HF_NOTIFY_KEY) == 0)
         return NULL;
     for (size_t i = 0; i < freezes->count; i++) {
-        if (freezes->list[i].until_wall_ms > until &&
-            hf_key_is_below(key, freezes->list[i].prefix)) {
+        if (covers(&freezes->list[i], key, from_now) &&
+            outranks(&freezes->list[i], found))
             found = &freezes->list[i];
-            until = found->until_wall_ms;
-        }
     }
     return found;
 }
@@ -141,6 +170,7 @@ enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error)
 
     if (!freeze)
         return HF_ERR_OK;
+    op->request->may_pass = freeze->delays;
     return hf_error_set(
         error, HF_ERR_FROZEN,
         "%.200s is frozen until %s by %s: %s; see lockctl ls --frozen",

@@ -39,14 +39,26 @@ enum hf_err hf_freezes_decode(const struct hf_record *found,
                               struct hf_error *error);
 
 /* Like hf_freezes_decode, for the past freezes: a record that cannot be parsed
- * gives an empty list. *past must be empty. */
+ * gives an empty list. */
 enum hf_err hf_freezes_decode_past(const struct hf_record *found,
-                                   struct hf_freezes *past);
+                                   struct hf_freezes *past,
+                                   struct hf_error *error);
 
-/* Return the latest end of the freezes that cover `key` at some moment from
- * `from_ms` to `to_ms`, or 0 if none does. Times are in ms since 1970. */
-int64_t hf_freezes_end(const struct hf_freezes *freezes, const char *key,
-                       int64_t from_ms, int64_t to_ms);
+/* The moments from `from_ms` to `to_ms`, in ms since 1970. */
+struct hf_freeze_span {
+    int64_t from_ms;
+    int64_t to_ms;
+};
+
+/* Of the freezes that cover `key` at some moment of the span, return the one
+ * that ends last, or NULL. */
+const struct hf_freeze *hf_freezes_last(const struct hf_freezes *freezes,
+                                        const char *key,
+                                        struct hf_freeze_span span);
+
+/* Return whether one of those freezes skips runs, and does not delay them. */
+bool hf_freezes_skip(const struct hf_freezes *freezes, const char *key,
+                     struct hf_freeze_span span);
 
 /*
  * Encode the list as the value of its record. Errors: NOMEM, USAGE (the list is
@@ -57,7 +69,7 @@ enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
 
 /*
  * Of the active freezes that cover this key, return the one that ends last, or
- * NULL.
+ * NULL. One that skips runs comes before all that delay them.
  */
 const struct hf_freeze *hf_freeze_find(const struct hf_core *core,
                                        const char *key);
@@ -70,7 +82,8 @@ bool hf_is_frozen(const struct hf_op *op);
 
 /*
  * If the key of the request is frozen, set `error` to say by whom, why and
- * until when, and return FROZEN. Otherwise return OK.
+ * until when, set the request's `may_pass`, and return FROZEN. Otherwise return
+ * OK.
  */
 enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error);
 

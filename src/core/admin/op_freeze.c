@@ -53,6 +53,10 @@ static enum hf_err check_input(const struct hf_op *op, struct hf_error *error)
         return HF_ERR_USAGE;
     if (request->kind == HF_REQUEST_THAW)
         return HF_ERR_OK;
+    if (input->delays && !op->core->options.in_arbiter)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "lines can wait for a freeze only with an arbiter; "
+                            "leave out --delay");
     if (!input->why[0])
         return hf_error_set(error, HF_ERR_USAGE, "a freeze needs a reason");
     if (input->until_wall_ms <= now_ms(op) ||
@@ -122,67 +126,94 @@ static void list(struct hf_op *op, struct hf_freezes *freezes)
     done(op);
 }
 
+static const char *author(const struct hf_request *request)
+{
+    if (request->caller.person)
+        return request->caller.person;
+    return request->caller.identity ? request->caller.identity
+                                    : request->in.freeze.by;
+}
+
 static void describe(const struct hf_op *op, struct hf_freeze *freeze)
 {
     const struct hf_request *request = op->request;
-    const char *by = request->in.freeze.by;
 
     *freeze =
         (struct hf_freeze){.since_wall_ms = now_ms(op),
-                           .until_wall_ms = request->in.freeze.until_wall_ms};
+                           .until_wall_ms = request->in.freeze.until_wall_ms,
+                           .delays = request->in.freeze.delays};
     memcpy(freeze->prefix, request->key, sizeof(freeze->prefix));
     memcpy(freeze->why, request->in.freeze.why, sizeof(freeze->why));
-    if (request->caller.person)
-        by = request->caller.person;
-    else if (request->caller.identity)
-        by = request->caller.identity;
-    snprintf(freeze->by, sizeof(freeze->by), "%s", by);
+    snprintf(freeze->by, sizeof(freeze->by), "%s", author(request));
+}
+
+/* Return whether the request replaces or lifts the freeze. That may seem to
+ * have ended: our clock may be ahead, so other arbiters may still enforce it.
+ */
+static bool is_meant(const struct hf_request *request,
+                     const struct hf_freeze *freeze)
+{
+    const struct hf_freeze_in *input = &request->in.freeze;
+
+    return strcmp(freeze->prefix, request->key) == 0 &&
+           (!input->why[0] || strcmp(freeze->why, input->why) == 0) &&
+           (input->lifts_others || strcmp(freeze->by, author(request)) == 0);
+}
+
+static bool stays(const struct hf_op *op, const struct hf_freeze *freeze)
+{
+    return freeze->until_wall_ms > now_ms(op) && !is_meant(op->request, freeze);
+}
+
+static size_t count_meant(const struct hf_request *request,
+                          const struct hf_freezes *freezes)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < freezes->count; i++)
+        count += is_meant(request, &freezes->list[i]);
+    return count;
 }
 
 /*
  * Apply the request to the list, and drop the freezes that have ended. The
- * answer gets the freeze that was set or lifted. Errors: NOMEM, NOT_HELD (there
- * is nothing to lift).
+ * answer gets the freezes that were set or lifted. Errors: NOMEM, NOT_HELD
+ * (there is nothing to lift).
  */
 static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
 {
     struct hf_request *request = op->request;
-    struct hf_freeze *all = calloc(freezes->count + 1, sizeof(*all));
-    bool has_changed = false;
+    struct hf_freeze_out *out = &request->out.freezes;
+    bool is_thaw = request->kind == HF_REQUEST_THAW;
+    struct hf_freeze *all;
     size_t count = 0;
 
-    if (!request->out.freezes.items)
-        request->out.freezes.items =
-            malloc(sizeof(*request->out.freezes.items));
-    if (!all || !request->out.freezes.items) {
+    /* After an unknown outcome, the answer has what that attempt has lifted. */
+    if (is_thaw && !count_meant(request, freezes))
+        return HF_ERR_NOT_HELD;
+    all = calloc(freezes->count + 1, sizeof(*all));
+    free(out->items);
+    *out = (struct hf_freeze_out){
+        .items = calloc(freezes->count + 1, sizeof(*out->items))};
+    if (!all || !out->items) {
         free(all);
         return HF_ERR_NOMEM;
     }
     for (size_t i = 0; i < freezes->count; i++) {
-        /* Keep the freezes of other prefixes, unless they have ended. A freeze
-         * of the requested prefix is replaced or lifted even if it seems to
-         * have ended. Our clock may be ahead, so other arbiters may still
-         * enforce that freeze. */
-        if (strcmp(freezes->list[i].prefix, request->key) != 0) {
-            if (freezes->list[i].until_wall_ms > now_ms(op))
-                all[count++] = freezes->list[i];
-            continue;
-        }
-        *request->out.freezes.items = freezes->list[i];
-        has_changed = true;
+        const struct hf_freeze *one = &freezes->list[i];
+
+        if (stays(op, one))
+            all[count++] = *one;
+        else if (is_thaw && one->until_wall_ms > now_ms(op))
+            out->items[out->count++] = *one;
     }
-    if (request->kind == HF_REQUEST_FREEZE) {
-        describe(op, request->out.freezes.items);
-        all[count++] = *request->out.freezes.items;
-        has_changed = true;
+    if (!is_thaw) {
+        describe(op, &all[count]);
+        out->items[out->count++] = all[count++];
     }
     free(freezes->list);
     freezes->list = all;
     freezes->count = count;
-    if (!has_changed)
-        return HF_ERR_NOT_HELD;
-    request->out.freezes.count =
-        request->out.freezes.items->until_wall_ms > now_ms(op);
     return HF_ERR_OK;
 }
 
@@ -197,8 +228,7 @@ static enum hf_err add_ended(const struct hf_op *op,
     for (size_t i = 0; i < freezes->count; i++) {
         struct hf_freeze one = freezes->list[i];
 
-        if (one.until_wall_ms > now_ms(op) &&
-            strcmp(one.prefix, op->request->key) != 0)
+        if (stays(op, &one))
             continue;
         if (!HF_ARRAY_RESERVE(past->list, past->count, capacity))
             return HF_ERR_NOMEM;
@@ -216,7 +246,7 @@ static enum hf_err encode_past(struct hf_op *op,
 {
     struct hf_freezes past = {0}, latest;
     enum hf_err err =
-        hf_freezes_decode_past(hf_txn_record(&op->txn, READ_PAST), &past);
+        hf_freezes_decode_past(hf_txn_record(&op->txn, READ_PAST), &past, NULL);
 
     if (!err)
         err = add_ended(op, freezes, &past);
@@ -269,10 +299,10 @@ static bool leaves_room(const struct hf_op *op)
 
 static enum hf_err encode_action(struct hf_op *op)
 {
-    if (op->request->kind == HF_REQUEST_THAW)
-        return hf_action_encode(op, HF_EVENT_THAWED, "", &op->u.freeze.action);
-    return hf_action_encode(op, HF_EVENT_FROZEN, op->request->in.freeze.why,
-                            &op->u.freeze.action);
+    bool is_thaw = op->request->kind == HF_REQUEST_THAW;
+
+    return hf_action_encode(op, is_thaw ? HF_EVENT_THAWED : HF_EVENT_FROZEN,
+                            op->request->in.freeze.why, &op->u.freeze.action);
 }
 
 static void change(struct hf_op *op, struct hf_freezes *freezes)
@@ -301,6 +331,15 @@ static void change(struct hf_op *op, struct hf_freezes *freezes)
         write_records(op, freezes->count == 0);
 }
 
+/* A deploy must not lift a freeze that the same user has set for an incident.
+ */
+static bool is_ambiguous(const struct hf_request *request,
+                         const struct hf_freezes *freezes)
+{
+    return !request->in.freeze.lifts_others &&
+           count_meant(request, freezes) > 1;
+}
+
 static void was_read(struct hf_op *op)
 {
     struct hf_freezes freezes = {0};
@@ -311,6 +350,10 @@ static void was_read(struct hf_op *op)
         hf_op_fail_with(op, &error);
     else if (op->request->kind == HF_REQUEST_FREEZE_LIST)
         list(op, &freezes);
+    else if (is_ambiguous(op->request, &freezes))
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "you have several freezes of these keys; choose one with "
+                   "--reason, as lockctl ls --frozen shows it");
     else
         change(op, &freezes);
     free(freezes.list);

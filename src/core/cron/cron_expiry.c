@@ -12,15 +12,13 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/words.h"
 #include "core/op.h"
 
 #define ABSENCE hf_duration_ms(15 * HF_PERIOD_MINUTE)
 #define SILENT_LIST_KEPT_MS HF_PERIOD_DAY
 #define PAUSE hf_duration_ms(10000)
-/* A shorter outage, such as an election, cannot make a host seem silent. */
-#define OUTAGE hf_duration_ms(HF_PERIOD_MINUTE)
-/* A delayed run asks at least once a minute. */
-#define CATCH_UP_MS (2 * HF_PERIOD_MINUTE)
+#define OUTAGE hf_duration_ms(HF_OUTAGE_MS)
 
 enum { READ_JOB, WRITE_JOB, READ_LIST, WRITE_LIST };
 
@@ -51,9 +49,21 @@ int64_t hf_cron_recent_outage_ms(const struct hf_core *core)
 {
     const struct hf_cron_expiry *expiry = &core->cron_expiry;
 
-    return llabs(now_ms(core) - expiry->resumed_ms) < CATCH_UP_MS
+    return llabs(now_ms(core) - expiry->resumed_ms) < HF_DELAYED_RUN_MS
                ? expiry->began_ms
                : 0;
+}
+
+bool hf_cron_may_be_left_behind(const struct hf_core *core, int64_t since_ms,
+                                int64_t ttl_ms)
+{
+    const struct hf_cron_expiry *expiry = &core->cron_expiry;
+
+    /* The poll that ends the outage is still to come. */
+    if (!expiry->outage_at.ns || hf_time_reached(expiry->outage_at, core->now))
+        return true;
+    return since_ms < expiry->resumed_ms &&
+           llabs(now_ms(core) - expiry->resumed_ms) < ttl_ms + HF_OUTAGE_MS;
 }
 
 static bool is_long_ago(const struct hf_core *core, struct hf_time at)
@@ -115,6 +125,15 @@ static bool has_revoked_owner(const struct hf_core *core,
            !revocation.is_replacement;
 }
 
+static bool has_owner_left(const struct hf_core *core,
+                           const struct hf_job_entry *job)
+{
+    const struct hf_crontab *list =
+        hf_cron_index_ephemeral_owner(&core->jobs.cron, job->key);
+
+    return list && has_expired(core, list) && !hf_job_entry_is_held(job);
+}
+
 static bool is_retired(const struct hf_job_entry *job)
 {
     const struct hf_job_facts *facts = &job->facts;
@@ -135,7 +154,8 @@ bool hf_cron_is_orphaned(const struct hf_core *core,
         return false;
     line = hf_cron_index_lines(&core->jobs.cron, job->key);
     if (!line)
-        return is_own && has_revoked_owner(core, job);
+        return is_own &&
+               (has_revoked_owner(core, job) || has_owner_left(core, job));
     while (line && has_expired(core, line->list))
         line = line->next;
     return !line;
@@ -167,6 +187,24 @@ static void send_for_list(struct hf_op *op, const struct hf_crontab *list)
     hf_op_send(op, &op->txn.send);
 }
 
+static bool has_own_orphans(const struct hf_core *core,
+                            const struct hf_crontab *list)
+{
+    const struct hf_job_index *index = &core->jobs;
+
+    for (size_t at = hf_job_index_seek(index, HF_KEY_LOCAL); at < index->count;
+         at++) {
+        const struct hf_job_entry *job = index->entries[at];
+
+        if (!hf_begins_with(job->key, HF_KEY_LOCAL))
+            break;
+        if (hf_cron_index_ephemeral_owner(&index->cron, job->key) == list &&
+            hf_cron_is_orphaned(core, job))
+            return true;
+    }
+    return false;
+}
+
 /* Without the list, nothing would show that those jobs are orphaned. */
 static bool has_orphans(const struct hf_core *core,
                         const struct hf_crontab *list)
@@ -178,7 +216,7 @@ static bool has_orphans(const struct hf_core *core,
         if (job && hf_cron_is_orphaned(core, job))
             return true;
     }
-    return false;
+    return list->record.is_ephemeral && has_own_orphans(core, list);
 }
 
 static bool needs_expiry(const struct hf_core *core,
@@ -243,6 +281,7 @@ static void change_job(struct hf_op *op)
     hf_job_get(op, &job);
     is_orphaned = hf_cron_is_orphaned(op->core, entry);
     job.is_removed |= is_orphaned || is_removed(op->core, entry);
+    job.have_hosts_left |= is_orphaned;
     job.was_overdue |= entry->is_newly_overdue;
     if (is_orphaned && hf_key_owner_size(entry->key))
         hf_job_retire(&job, hf_job_entry_is_held(entry), now_ms(op->core));

@@ -49,8 +49,14 @@ void hf_cron_note_answer(struct hf_core *core, bool is_serving);
  * ms since 1970. Otherwise return 0. */
 int64_t hf_cron_recent_outage_ms(const struct hf_core *core);
 
+/* In an arbiter: return whether a hold that began at `since_ms` may be that of
+ * a run which an outage or our restart has stopped, and whose lease of `ttl_ms`
+ * has not expired yet. */
+bool hf_cron_may_be_left_behind(const struct hf_core *core, int64_t since_ms,
+                                int64_t ttl_ms);
+
 /* Return whether the job is orphaned, and its record does not say so yet. An
- * unlisted job of a revoked host counts too. */
+ * unlisted job of a host that was revoked, or was ephemeral, counts too. */
 bool hf_cron_is_orphaned(const struct hf_core *core,
                          const struct hf_job_entry *job);
 

@@ -162,6 +162,46 @@ const struct hf_crontab *hf_cron_index_find(const struct hf_cron_index *index,
     return index->crontabs[at];
 }
 
+/* Return a hash of "local/IDENTITY/MACHINE", or 0 if the key begins otherwise.
+ */
+static uint64_t own_keys_id(const struct hf_cron_index *index, const char *key)
+{
+    size_t owner_size = hf_key_owner_size(key);
+    size_t size = strlen(HF_KEY_LOCAL) + owner_size + 1;
+
+    if (!owner_size)
+        return 0;
+    size += strcspn(key + size, "/");
+    return hf_siphash(index->hash_key, key, size) | 1;
+}
+
+const struct hf_crontab *
+hf_cron_index_ephemeral_owner(const struct hf_cron_index *index,
+                              const char *key)
+{
+    uint64_t id = index->ephemeral.count ? own_keys_id(index, key) : 0;
+
+    return id ? hf_table_find(&index->ephemeral, id) : NULL;
+}
+
+/* Returns false if out of memory. */
+static bool add_ephemeral(struct hf_cron_index *index,
+                          struct hf_crontab *crontab)
+{
+    const struct hf_cron_record *record = &crontab->record;
+    char key[2 * HF_KEY_SIZE] = HF_KEY_LOCAL;
+    const struct hf_crontab *other;
+
+    if (!record->is_ephemeral ||
+        !hf_key_template_for(key, HF_KEY_SIZE, record->identity))
+        return true;
+    memcpy(strstr(key, "{machine}"), record->list.machine, HF_KEY_HASH_SIZE);
+    crontab->own_keys_id = own_keys_id(index, key);
+    other = hf_table_find(&index->ephemeral, crontab->own_keys_id);
+    return (other && other->record.seen_ms > record->seen_ms) ||
+           hf_table_add(&index->ephemeral, crontab->own_keys_id, crontab);
+}
+
 static void free_crontab(struct hf_cron_index *index,
                          struct hf_crontab *crontab)
 {
@@ -170,6 +210,9 @@ static void free_crontab(struct hf_cron_index *index,
         if (crontab->lines[i].work_digest)
             unlink_line(index, &crontab->lines[i], true);
     }
+    if (crontab->own_keys_id &&
+        hf_table_find(&index->ephemeral, crontab->own_keys_id) == crontab)
+        (void)hf_table_remove(&index->ephemeral, crontab->own_keys_id);
     free(crontab);
 }
 
@@ -295,7 +338,8 @@ struct hf_crontab *hf_cron_index_put(struct hf_cron_index *index,
     crontab->record = *record;
     crontab->record.list.jobs = NULL;
     (void)hf_zone_parse(record->list.zone, &crontab->zone);
-    if (!add_lines(index, crontab, &record->list)) {
+    if (!add_lines(index, crontab, &record->list) ||
+        !add_ephemeral(index, crontab)) {
         free_crontab(index, crontab);
         return NULL;
     }
@@ -390,4 +434,5 @@ void hf_cron_index_clear(struct hf_cron_index *index)
     index->count = index->capacity = 0;
     hf_table_clear(&index->chains);
     hf_table_clear(&index->twins);
+    hf_table_clear(&index->ephemeral);
 }

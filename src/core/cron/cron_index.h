@@ -63,6 +63,8 @@ struct hf_crontab {
     int64_t heard_ms;          /* the latest seen_ms of its host's lists */
     int64_t returned_ms;       /* and their latest returned_ms */
     const char *own_key; /* its first key below local/IDENTITY/, or NULL */
+    /* For an ephemeral host: a hash of how the keys of its own jobs begin. */
+    uint64_t own_keys_id;
     /* It has no certificate, and another machine has since sent a list with its
      * identity and host name. */
     bool has_successor;
@@ -70,13 +72,27 @@ struct hf_crontab {
     struct hf_crontab_entry lines[];
 };
 
+static inline bool hf_cron_line_is_silent(const struct hf_crontab_entry *line)
+{
+    return line->list->record.silent_ms != 0;
+}
+
+/* Return the offset from UTC, in minutes, that the line has at `now_ms`. */
+static inline int64_t hf_cron_line_offset(const struct hf_crontab_entry *line,
+                                          int64_t now_ms)
+{
+    return hf_zone_span_at(&line->list->zone, now_ms)->offset;
+}
+
 /* An index of zeros is empty. */
 struct hf_cron_index {
     struct hf_crontab **crontabs; /* ordered by path */
     size_t count;
     size_t capacity;
     struct hf_table chains; /* the first line, by a hash of the key */
-    struct hf_table twins;  /* the first line, by its work_digest */
+    /* The last list of each ephemeral host, by its `own_keys_id`. */
+    struct hf_table ephemeral;
+    struct hf_table twins; /* the first line, by its work_digest */
     uint8_t hash_key[HF_SIPHASH_KEY_SIZE]; /* may change while it is empty */
 };
 
@@ -117,6 +133,12 @@ const struct hf_crontab *hf_cron_index_find(const struct hf_cron_index *index,
  * changes. */
 struct hf_crontab_entry *hf_cron_index_lines(const struct hf_cron_index *index,
                                              const char *key);
+
+/* If `key` is that of an ephemeral host's own job, listed or not, return the
+ * last list of that host. Otherwise return NULL. */
+const struct hf_crontab *
+hf_cron_index_ephemeral_owner(const struct hf_cron_index *index,
+                              const char *key);
 
 /* Return whether the list has jobs that run only for its host. Those of a host
  * that was renamed count only in its new list. */

@@ -275,6 +275,16 @@ static bool put_list(struct hf_op *op)
     return !err;
 }
 
+/* Only by its lists do we know when an ephemeral host has left, so that of its
+ * root stays even if it is empty. */
+static bool is_deleted(const struct hf_op *op)
+{
+    const struct hf_cron_list *list = &op->request->in.cron;
+
+    return !list->job_count && !list->problem[0] && !list->unwatched &&
+           !(op->request->caller.is_ephemeral && !list->uid && !list->part);
+}
+
 static void write_when_current(struct hf_op *op)
 {
     const struct hf_cron_list *list = &op->request->in.cron;
@@ -282,7 +292,7 @@ static void write_when_current(struct hf_op *op)
     if (!hf_job_index_require(op, &op->u.cron_sync.wait))
         return;
     hf_txn_begin(&op->txn);
-    if (!list->job_count && !list->problem[0] && !list->unwatched)
+    if (is_deleted(op))
         hf_txn_delete(&op->txn, HF_THEN, op->u.cron_sync.paths[list->part]);
     else if (!put_list(op))
         return;
@@ -349,7 +359,7 @@ static void mark_job(struct hf_op *op)
     if (!op->job.revision)
         hf_key_hash(identity, strlen(identity), job.expected_by);
     job.listed_ms = now_ms(op);
-    job.is_removed = false;
+    job.is_removed = job.have_hosts_left = false;
     op->state = WRITE_JOB;
     hf_job_send_write(op, &job);
 }

@@ -14,7 +14,7 @@
 #include "core/op.h"
 
 enum { READING, WRITING };
-enum { READ_EPOCH, READ_FREEZES, READ_MAP };
+enum { READ_EPOCH, READ_FREEZES, READ_PAST_FREEZES, READ_MAP };
 enum { RETRIES_MAX = 5 };
 
 static void read_record(struct hf_op *op)
@@ -22,6 +22,7 @@ static void read_record(struct hf_op *op)
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
     (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_FREEZES);
+    (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_PAST_FREEZES);
     if (op->core->options.map)
         (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_MAP);
     /* Tell the store that another request follows at once, so that it can keep
@@ -148,6 +149,8 @@ static void check_record(struct hf_op *op, const struct hf_record *found)
     if (hf_record_decode_epoch(found->value, &record, &error) ||
         hf_freezes_decode(hf_txn_record(&op->txn, READ_FREEZES),
                           &op->core->seal.freezes, &error) ||
+        hf_freezes_decode_past(hf_txn_record(&op->txn, READ_PAST_FREEZES),
+                               &op->core->seal.past_freezes, &error) ||
         (options->map && hf_record_decode_map(hf_txn_record(&op->txn, READ_MAP),
                                               &op->core->seal.map, &error))) {
         give_up(op, &error);

@@ -32,6 +32,7 @@ struct hf_seal {
      * the epoch record. */
     struct hf_map_record map;
     struct hf_freezes freezes;
+    struct hf_freezes past_freezes;
     struct hf_policy_barrier
         barrier; /* the policy barrier in the epoch record */
 };

@@ -24,6 +24,8 @@ void hf_job_drop_future_starts(struct hf_job *job, int64_t now_ms)
         job->counted = no_start;
     if (job->success_started_ms > latest_ms)
         job->success_started_ms = 0;
+    if (job->last_started_ms > latest_ms)
+        job->last_started_ms = 0;
 }
 
 /*
@@ -117,8 +119,10 @@ bool hf_job_is_other(const struct hf_job_start *earlier,
             earlier->run.period_ms != who->run.period_ms);
 }
 
-static void count_failure(struct hf_job *job)
+static void count_failure(struct hf_job *job, int64_t started_ms)
 {
+    if (!job->failures)
+        job->failing_since_ms = started_ms;
     if (job->failures < UINT32_MAX)
         job->failures++;
     job->recovery = (struct hf_recovery){.at_ms = 0};
@@ -128,7 +132,13 @@ void hf_job_set_lost(struct hf_job *job, const struct hf_job_start *start)
 {
     job->last = (struct hf_hold_info){.who = hf_holder_of_start(start)};
     job->output[0] = '\0';
-    count_failure(job);
+    count_failure(job, start->run.started_ms);
+}
+
+static void clear_unfinished(struct hf_job *job)
+{
+    job->unfinished = no_start;
+    job->granted_ms = job->healthy_ms = 0;
 }
 
 void hf_job_lose_run(struct hf_job *job)
@@ -136,8 +146,9 @@ void hf_job_lose_run(struct hf_job *job)
     if (!job->unfinished.run.started_ms)
         return;
     hf_job_set_lost(job, &job->unfinished);
-    job->unfinished = no_start;
-    job->healthy_ms = 0;
+    job->last_started_ms =
+        MAX(job->last_started_ms, job->unfinished.run.started_ms);
+    clear_unfinished(job);
 }
 
 void hf_job_retire(struct hf_job *job, bool is_running, int64_t now_ms)
@@ -147,7 +158,7 @@ void hf_job_retire(struct hf_job *job, bool is_running, int64_t now_ms)
     job->expected_by[0] = job->output[0] = '\0';
     job->failures = 0;
     job->listed_ms = 0;
-    job->is_removed = job->was_overdue = false;
+    job->is_removed = job->have_hosts_left = job->was_overdue = false;
     job->due = (struct hf_due){.since_ms = now_ms, .is_forgotten = true};
 }
 
@@ -179,6 +190,9 @@ void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
         hf_job_lose_run(job);
     if (!stands_by(job, &who->run)) {
         job->unfinished = start;
+        if (hf_job_run_is_endless(&who->run))
+            job->unfinished.run.warn_after_ms = HF_WARN_OFF;
+        job->granted_ms = who->since_wall_ms;
         job->healthy_ms = who->run.is_service
                               ? who->since_wall_ms + HF_SERVICE_HEALTHY_MS
                               : 0;
@@ -233,10 +247,19 @@ static struct hf_recovery recovery_from(const struct hf_hold_info *failed,
     return recovery;
 }
 
+/* Return whether `run` is a later attempt in the period in which the failures
+ * have begun. Those were no problem, so their end is no recovery. */
+static bool is_retry(const struct hf_job *job, const struct hf_job_run *run)
+{
+    return job->listed_ms && run->until_success && run->period_ms &&
+           job->failing_since_ms >= run->period_start_ms;
+}
+
 static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
                            int64_t now_ms)
 {
-    if (job->failures && has_succeeded(&run->result))
+    if (job->failures && has_succeeded(&run->result) &&
+        !is_retry(job, &run->who.run))
         job->recovery = recovery_from(&job->last, now_ms);
     job->last = *run;
     /* `counted` has that already. */
@@ -253,10 +276,12 @@ static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
         job->success_started_ms =
             MAX(job->success_started_ms, MIN(run->who.run.started_ms, now_ms));
     if (!has_succeeded(&run->result)) {
-        count_failure(job);
+        count_failure(job, run->who.run.started_ms);
         return;
     }
     job->failures = 0;
+    job->failing_since_ms = 0;
+    hf_run_times_add(&job->run_times, run->result.ran_ms, now_ms);
     if (job->due.every_ms) {
         job->due.ok_ms = now_ms;
         job->due.tried_ms = 0;
@@ -267,8 +292,7 @@ static void finish_run(struct hf_job *job, int64_t now_ms)
 {
     if (job->healthy_ms && job->healthy_ms <= now_ms)
         job->failures = 0;
-    job->healthy_ms = 0;
-    job->unfinished = no_start;
+    clear_unfinished(job);
 }
 
 void hf_job_end(struct hf_job *job, const struct hf_hold_info *run,
@@ -286,6 +310,9 @@ void hf_job_end(struct hf_job *job, const struct hf_hold_info *run,
         return;
     job->ended_ms = MAX(
         now_ms, MIN(run->who.run.started_ms, now_ms + HF_CLOCK_TOLERANCE_MS));
+    if (job->listed_ms)
+        job->last_started_ms = MAX(job->last_started_ms,
+                                   MIN(run->who.run.started_ms, job->ended_ms));
     if (run->result.ending)
         record_outcome(job, run, now_ms);
 }
@@ -295,10 +322,8 @@ void hf_job_take_back(struct hf_job *job, const struct hf_job_run *run)
     static const struct hf_result not_started = {.ending =
                                                      HF_ENDING_NOT_STARTED};
 
-    if (is_same_run(&job->unfinished.run, run)) {
-        job->unfinished = no_start;
-        job->healthy_ms = 0;
-    }
+    if (is_same_run(&job->unfinished.run, run))
+        clear_unfinished(job);
     if (is_same_run(&job->counted.run, run))
         end_counted_run(job, &not_started);
 }

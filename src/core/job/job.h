@@ -11,6 +11,8 @@
 #define HF_CORE_JOB_H
 
 #include "api/request.h"
+#include "core/job/misses.h"
+#include "core/job/run_times.h"
 
 /* How long the record of a healthy job that is not expected stays without a
  * run. */
@@ -30,6 +32,7 @@ struct hf_job {
     /* The last exclusive run that was granted, until it is released. If the key
      * has no hold, this run is lost. */
     struct hf_job_start unfinished;
+    int64_t granted_ms; /* when that run got the key */
     /* If that run is a service, when it counts as healthy. Otherwise 0. */
     int64_t healthy_ms;
     /* The last run with a period. Its id is cleared when it is released. */
@@ -47,12 +50,16 @@ struct hf_job {
     /* When a run last ended. That is no earlier than its start, even if its
      * client's clock is a little ahead. */
     int64_t ended_ms;
+    int64_t last_started_ms; /* the latest start of the runs that have ended */
     /* The latest write of the record is the one that set `last`. That is how a
      * watcher tells an outcome from the other writes. */
     bool has_new_outcome;
     /* How many runs in a row have failed or were lost. */
     uint32_t failures;
+    int64_t failing_since_ms; /* the start of the first of them */
     struct hf_recovery recovery;
+    struct hf_run_times run_times;
+    struct hf_misses misses;
 
     /* How often the job must succeed, and a hash of the identity that first
      * said so. due.age_ms and due.is_overdue are not stored. */
@@ -64,6 +71,7 @@ struct hf_job {
     int64_t listed_ms;
     /* No host has listed the job for a while; see core/cron/cron_expiry.h. */
     bool is_removed;
+    bool have_hosts_left; /* That is because all its hosts have left. */
     /* An arbiter has seen the job overdue since its last outcome. */
     bool was_overdue;
 

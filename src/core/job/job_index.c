@@ -173,6 +173,7 @@ static bool put_entry(struct hf_core *core, struct hf_job *job,
     entry->changed = changed;
     entry->due_seen_at = core->now;
     entry->listed_at = core->now;
+    entry->changed_ms = core->wall.ns / 1000000;
     old = find(index, entry->key, &at);
     if (old) {
         memcpy(entry->holder_run_id, old->holder_run_id, HF_GRANT_ID_SIZE);
@@ -243,6 +244,7 @@ static bool change_hold(struct hf_core *core, const struct hf_change *change)
     if (!entry)
         return true;
     entry->holder_lease = 0;
+    entry->changed_ms = core->wall.ns / 1000000;
     if (change->is_delete)
         return true;
     err = hf_holder_cache_decode(hf_memo_holders(core), change->record.value,

@@ -33,6 +33,9 @@ struct hf_job_entry {
     uint8_t run_id[HF_GRANT_ID_SIZE];
     uint8_t holder_run_id[HF_GRANT_ID_SIZE];
     hf_lease_id holder_lease; /* 0 if nobody holds the key */
+    /* When the index last got a change of the record or the hold, in ms since
+     * 1970. A run that is lost was lost by then. */
+    int64_t changed_ms;
     /* The host names and the identities of the last and the unfinished run, and
      * their programs. Each is followed by a newline. */
     const char *hosts;

@@ -18,8 +18,16 @@ struct hf_job_facts {
     /* When a run last started or ended. The clocks of the client and of the
      * service both count, because cron fires by the first. */
     int64_t active_ms;
-    int64_t counted_ms;   /* the start of the last run with a period */
-    int64_t recovered_ms; /* at_ms of struct hf_recovery */
+    int64_t counted_ms;        /* the start of the last run with a period */
+    int64_t recovered_ms;      /* at_ms of struct hf_recovery */
+    int64_t misses_counted_ms; /* counted_ms of struct hf_misses */
+    /* When the unfinished run got the key, and the longest recent success. */
+    int64_t granted_ms;
+    int64_t longest_ms;
+    int64_t warn_after_ms; /* of the unfinished run */
+    /* The start of the first of the runs that have failed in a row, or else of
+     * the unfinished run. It is 0 if that is not known. */
+    int64_t failing_since_ms;
     /* These five are as in struct hf_job. */
     int64_t success_started_ms;
     int64_t healthy_ms;
@@ -32,6 +40,8 @@ struct hf_job_facts {
         is_unfinished; /* A run was granted the key, and has not released it. */
     bool has_outcome;  /* The last run has reported how it ended. */
     bool has_failures;
+    /* Only the last run has failed, and a shutdown could have ended it so. */
+    bool is_only_failure_a_stop;
 };
 
 /* Get the facts of a decoded record. */
@@ -39,6 +49,11 @@ struct hf_job_facts hf_job_facts_of(const struct hf_job *job);
 
 /* Return `due` with its age at `now_ms`, and with whether it is overdue. */
 struct hf_due hf_due_at(struct hf_due due, int64_t now_ms);
+
+/* Return whether the unfinished run is a service that has ended its failures.
+ */
+bool hf_job_is_healthy_service(const struct hf_job_facts *facts,
+                               int64_t now_ms);
 
 /* All that decides how a job is doing. */
 struct hf_job_situation {
@@ -49,6 +64,9 @@ struct hf_job_situation {
     const struct hf_freeze *freeze; /* that covers the key now, or NULL */
     const struct hf_freezes *freezes;
     const struct hf_freezes *past_freezes;
+    /* As from hf_cron_index_ephemeral_owner, or NULL. */
+    const struct hf_crontab *ephemeral_owner;
+    int64_t changed_ms; /* as in struct hf_job_entry */
     int64_t now_ms;
     int64_t outage_ms; /* see hf_cron_recent_outage_ms */
 };
@@ -59,12 +77,20 @@ struct hf_job_status {
      * it. Each may be NULL. */
     struct hf_crontab_entry *line;
     const struct hf_crontab_entry *rival;
+    bool has_old_rival; /* A rollout would have ended that by now. */
     /* A line that has had another command than `line` for long, and one that
      * does the same work under another key. Each may be NULL. */
     const struct hf_crontab_entry *namesake;
     const struct hf_crontab_entry *twin;
     bool is_overdue;   /* also if the state says something worse */
     int64_t missed_ms; /* the scheduled time that makes it overdue, or 0 */
+    /* The first time since the job was last active that no freeze has skipped,
+     * or HF_SCHEDULE_NEVER. */
+    int64_t due_ms;
+    /* These three are as in struct hf_job_info. */
+    int64_t skipped_ms;
+    int64_t resumed_ms;
+    int64_t slow_after_ms;
     /* How much work this took, where a job without a schedule takes 1. */
     size_t cost;
 };
@@ -76,13 +102,24 @@ struct hf_job_status {
  */
 struct hf_job_status hf_job_status_of(const struct hf_job_situation *situation);
 
-/*
- * Describe a job for people. This sets all of `to`, but leaves `has_output`,
- * `cluster` and `is_hidden` empty.
- */
-void hf_job_describe(const struct hf_job *job,
-                     const struct hf_job_situation *situation,
-                     struct hf_job_info *to);
+/* Return the first scheduled time after now that neither the period nor a
+ * freeze skips, or 0. `line` is that of the job's status. */
+int64_t hf_job_next_run(const struct hf_job_situation *situation,
+                        struct hf_crontab_entry *line);
+
+/* Of the lines of one job, return the one whose schedule counts, or NULL. */
+struct hf_crontab_entry *hf_job_chosen_line(struct hf_crontab_entry *lines);
+
+/* Return the first time of `line` that is later than `after_ms` and than the
+ * job's listing, and that its period does not skip; or HF_SCHEDULE_NEVER. */
+int64_t hf_job_due_after(const struct hf_job_facts *facts,
+                         struct hf_crontab_entry *line, int64_t after_ms,
+                         int64_t now_ms);
+
+/* Return when cron's attempts for a scheduled time ask for the key. `line` may
+ * be NULL. */
+struct hf_freeze_span hf_job_attempts_at(const struct hf_crontab_entry *line,
+                                         int64_t scheduled_ms);
 
 /*
  * Return whether the answer to a LEASE_SHOW shows that the holder is dead. A

@@ -21,6 +21,8 @@ static const struct hf_field fields[] = {
     FIELD("written_ms", written_ms, I64),
 
     START("unfinished_", unfinished),
+    FIELD("granted_ms", granted_ms, I64),
+    FIELD("warn_after_ms", unfinished.run.warn_after_ms, I64),
     FIELD("healthy_ms", healthy_ms, I64),
     START("counted_", counted),
     START("before_", counted_before),
@@ -41,6 +43,7 @@ static const struct hf_field fields[] = {
     FIELD("note", last.who.note, TEXT),
     FIELD("started_ms", last.who.run.started_ms, I64),
     FIELD("ended_ms", ended_ms, I64),
+    FIELD("last_started_ms", last_started_ms, I64),
     FIELD("since_wall_ms", last.who.since_wall_ms, I64),
     HF_FIELD_NAMES_AS("outcome", struct hf_job, last.result.ending, OPTIONAL,
                       hf_ending_names),
@@ -51,9 +54,23 @@ static const struct hf_field fields[] = {
     FIELD("failed_program", last.result.failed_program, TEXT),
     FIELD(NEW_OUTCOME, has_new_outcome, BOOL),
     FIELD("failures", failures, U32),
+    FIELD("failing_since_ms", failing_since_ms, I64),
     FIELD("recovered_ms", recovery.at_ms, I64),
     FIELD("failed_cause", recovery.cause.text, TEXT),
     FIELD("failed_host", recovery.host, TEXT),
+
+    FIELD("success_ms", run_times.success_ms, I64),
+    FIELD("recent_0_ms", run_times.recent_ms[0], I64),
+    FIELD("recent_1_ms", run_times.recent_ms[1], I64),
+    FIELD("recent_2_ms", run_times.recent_ms[2], I64),
+    FIELD("longest_0_ms", run_times.longest_ms[0], I64),
+    FIELD("longest_1_ms", run_times.longest_ms[1], I64),
+    FIELD("longest_2_ms", run_times.longest_ms[2], I64),
+    FIELD("misses_counted_ms", misses.counted_ms, I64),
+    FIELD("misses", misses.on_that_day, U32),
+    FIELD("misses_before", misses.on_day_before, U32),
+    FIELD("missed_ms", misses.last_ms, I64),
+    FIELD("missed_busy", misses.was_busy, BOOL),
 
     FIELD("every_ms", due.every_ms, I64),
     FIELD("since_ms", due.since_ms, I64),
@@ -63,6 +80,7 @@ static const struct hf_field fields[] = {
     FIELD("expected_by", expected_by, TEXT),
     FIELD("listed_ms", listed_ms, I64),
     FIELD("removed", is_removed, BOOL),
+    FIELD("hosts_left", have_hosts_left, BOOL),
     FIELD("overdue", was_overdue, BOOL),
     FIELD("output", output, TEXT),
     HF_FIELD_IGNORE_OTHERS,
@@ -76,8 +94,12 @@ static bool is_valid(const struct hf_job *job)
                     job->ended_ms | job->last.who.since_wall_ms |
                     job->unfinished.run.started_ms | job->due.tried_ms |
                     job->counted.run.started_ms | job->counted.run.period_ms |
-                    job->due.every_ms | job->due.since_ms | job->due.ok_ms;
+                    job->due.every_ms | job->due.since_ms | job->due.ok_ms |
+                    job->granted_ms | job->last_started_ms |
+                    job->misses.last_ms;
 
+    for (size_t i = 0; i < 3; i++)
+        times |= job->run_times.recent_ms[i] | job->run_times.longest_ms[i];
     return job->version == HF_RECORD_VERSION && (uint64_t)times >> 48 == 0 &&
            hf_result_is_valid(&job->last.result);
 }

@@ -8,14 +8,16 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "base/words.h"
 #include "core/access/access.h"
 #include "core/cron/cron_expiry.h"
+#include "core/job/job_describe.h"
 #include "core/op.h"
 
-enum { READ_EPOCH, READ_UNRECORDED, READ_PAST_FREEZES };
+enum { READ_EPOCH, READ_UNRECORDED };
 /* A step ends after this much work, about a millisecond, so that no renewal
  * waits. The unit is that of struct hf_job_status. */
 enum { STEP_COST = 8192, DESCRIBE_COST = 64 };
@@ -55,7 +57,6 @@ static void start(struct hf_op *op)
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, HF_STORE_EPOCH_KEY);
     (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_UNRECORDED);
-    (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_PAST_FREEZES);
     hf_op_send(op, &op->txn.send);
 }
 
@@ -120,7 +121,10 @@ static struct hf_job_situation situation_of(const struct hf_op *op,
         .lines = hf_cron_index_lines(&core->jobs.cron, entry->key),
         .freeze = hf_freeze_find(core, entry->key),
         .freezes = &core->seal.freezes,
-        .past_freezes = &op->u.job_list.past_freezes,
+        .past_freezes = &core->seal.past_freezes,
+        .ephemeral_owner =
+            hf_cron_index_ephemeral_owner(&core->jobs.cron, entry->key),
+        .changed_ms = entry->changed_ms,
         .now_ms = op->request->out.jobs.now_ms,
         .outage_ms = hf_cron_recent_outage_ms(core),
     };
@@ -129,11 +133,16 @@ static struct hf_job_situation situation_of(const struct hf_op *op,
     return situation;
 }
 
-static bool has_recovered(const struct hf_job_query *in,
-                          const struct hf_job_entry *entry)
+/* Return whether the query asks for the job, whatever its state. */
+static bool has_news(const struct hf_job_query *in,
+                     const struct hf_job_facts *facts,
+                     const struct hf_job_status *status)
 {
-    return in->recovered_since_ms &&
-           entry->facts.recovered_ms >= in->recovered_since_ms;
+    return (in->recovered_since_ms &&
+            MAX(facts->recovered_ms, status->resumed_ms) >=
+                in->recovered_since_ms) ||
+           (in->missed_since_ms &&
+            facts->misses_counted_ms >= in->missed_since_ms);
 }
 
 /* Count a job, and list it if it belongs on the page. Adds the work to *cost.
@@ -163,7 +172,8 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
         entry->listed_at = op->core->now;
     if (!in->after[0])
         out->totals[status.state]++;
-    if (!op->u.job_list.lists[status.state] && !has_recovered(in, entry))
+    if (!op->u.job_list.lists[status.state] &&
+        !has_news(in, &entry->facts, &status))
         return true;
     out->more = out->count == (in->limit ? in->limit : HF_JOBS_PAGE);
     if (out->more)
@@ -293,11 +303,6 @@ static void answer(struct hf_op *op, struct hf_send *send)
     request->out.jobs.is_moving = is_moving(core);
     memcpy(op->u.job_list.cursor,
            strcmp(after, request->key) > 0 ? after : request->key, HF_KEY_SIZE);
-    if (hf_freezes_decode_past(hf_txn_record(&op->txn, READ_PAST_FREEZES),
-                               &op->u.job_list.past_freezes)) {
-        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the freezes");
-        return;
-    }
     op->u.job_list.wait = hf_index_wait_for_answer(op);
     /* A tool reads its store once, for the first page. */
     if (core->options.in_arbiter || !after[0] || !core->jobs.is_loaded)

@@ -7,6 +7,7 @@
 #include "core/lock/acquire_busy.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "core/access/access.h"
 #include "core/admin/freeze.h"
@@ -78,6 +79,21 @@ const char *hf_acquire_why_busy(const struct hf_acquire_seen *seen)
     return "it was taken until just now";
 }
 
+/* Return whether the reported holder may be a run that an outage has stopped.
+ * It is a run of the same line, so we take its TTL to be ours. */
+static bool may_be_left_behind(const struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+    const struct hf_records *blockers = &request->out.acquire.blockers;
+    const struct hf_class *class =
+        hf_access_find_class(op->core, request->class_name);
+
+    return op->core->options.in_arbiter && class && blockers->info_count &&
+           hf_cron_may_be_left_behind(
+               op->core, blockers->infos->who.since_wall_ms,
+               MAX(request->in.acquire.ttl_ms, class->ttl_default_ms));
+}
+
 void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
 {
     struct hf_error error;
@@ -96,6 +112,7 @@ void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
             hf_op_fail_with(op, &error);
             return;
         }
+        op->request->may_pass = may_be_left_behind(op);
         hf_list_count_refusal(op);
         hf_op_reply(op, HF_ANSWER_BUSY);
     }

@@ -22,6 +22,9 @@ static const char *find_mistake(const struct hf_request *request)
         return "started_ms and clock_ms are times in ms since 1970";
     if (run->scheduled_ms < 0 || run->scheduled_ms > run->started_ms)
         return "scheduled_ms must not be later than started_ms";
+    if (run->warn_after_ms < HF_WARN_OFF ||
+        run->warn_after_ms > HF_WAIT_MOST_MS)
+        return "warn_after_ms must be -1, or at most 365 days";
     if (!run->period_ms && (run->period_start_ms || run->may_repeat))
         return "period_start_ms and may_repeat need period_ms";
     if (!run->period_ms)
@@ -111,6 +114,7 @@ bool hf_acquire_prepare_run(struct hf_op *op)
     struct hf_acquire_in *asked = &op->request->in.acquire;
     struct hf_job_run *run = &asked->holder.run;
     const char *mistake = find_mistake(op->request);
+    const struct hf_class *class;
 
     if (mistake) {
         hf_op_fail(op, HF_ERR_USAGE, "%s", mistake);
@@ -120,6 +124,9 @@ bool hf_acquire_prepare_run(struct hf_op *op)
     if (!asked->run.started_ms)
         return true;
     *run = asked->run;
+    class = hf_access_find_class(op->core, op->request->class_name);
+    if (class && !run->warn_after_ms)
+        run->warn_after_ms = class->warn_after_ms;
     run->owner = run->may_repeat ? hash_owner(op) : 0;
     if (hf_is_zero(run->id, sizeof(run->id)))
         memcpy(run->id, asked->grant, sizeof(run->id));
@@ -161,6 +168,25 @@ static bool is_older_than_epoch(const struct hf_op *op)
            began_ms <= op->core->wall.ns / 1000000 + HF_CLOCK_TOLERANCE_MS;
 }
 
+/* People are told that the freeze has skipped the time, and may make up for it.
+ * So a run that an outage has kept from meeting the freeze must not come too.
+ */
+static bool was_skipped_by_freeze(const struct hf_op *op)
+{
+    const struct hf_seal *seal = &op->core->seal;
+    const char *key = op->request->key;
+    int64_t scheduled_ms = op->request->in.acquire.run.scheduled_ms;
+    struct hf_freeze_span attempts;
+
+    if (!scheduled_ms)
+        return false;
+    attempts = hf_job_attempts_at(
+        hf_job_chosen_line(hf_cron_index_lines(&op->core->jobs.cron, key)),
+        scheduled_ms);
+    return hf_freezes_skip(&seal->freezes, key, attempts) ||
+           hf_freezes_skip(&seal->past_freezes, key, attempts);
+}
+
 bool hf_acquire_job_refuses(const struct hf_op *op)
 {
     const struct hf_job_run *run;
@@ -174,7 +200,20 @@ bool hf_acquire_job_refuses(const struct hf_op *op)
         return false;
     get_job(op, &job);
     return op->job.is_damaged || hf_job_has_no_room(op) ||
-           hf_job_is_duplicate(&job, run, &earlier) || is_older_than_epoch(op);
+           hf_job_is_duplicate(&job, run, &earlier) ||
+           is_older_than_epoch(op) || was_skipped_by_freeze(op);
+}
+
+static void refuse_delayed_run(struct hf_op *op)
+{
+    if (is_older_than_epoch(op))
+        hf_op_fail(op, HF_ERR_SEALED,
+                   "the store was restored or its epoch advanced after %s was "
+                   "due, so it may have run; if it has not, use lockctl run",
+                   op->request->key);
+    else
+        hf_op_fail(op, HF_ERR_FROZEN, "%s was frozen when it was due",
+                   op->request->key);
 }
 
 void hf_acquire_refuse_run(struct hf_op *op)
@@ -198,10 +237,7 @@ void hf_acquire_refuse_run(struct hf_op *op)
     get_job(op, &job);
     if (!hf_job_is_duplicate(&job, &request->in.acquire.holder.run,
                              &out->earlier)) {
-        hf_op_fail(op, HF_ERR_SEALED,
-                   "the store was restored or its epoch advanced after %s was "
-                   "due, so it may have run; if it has not, use lockctl run",
-                   request->key);
+        refuse_delayed_run(op);
         return;
     }
     hf_trace(
@@ -228,6 +264,8 @@ bool hf_acquire_put_job(struct hf_op *op)
         hf_job_has_no_room(op))
         return true;
     get_job(op, &job);
+    hf_misses_count(
+        &job, hf_cron_index_lines(&op->core->jobs.cron, op->request->key), who);
     hf_job_grant(&job, who);
     op->request->out.acquire.failures = job.failures;
     hf_job_guard(op);

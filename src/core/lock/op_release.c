@@ -117,8 +117,12 @@ static bool put_job(struct hf_op *op, const struct hf_holder *next)
         return !hf_job_put(op, HF_PATH_UNRECORDED, job);
     if (ends)
         hf_job_end(job, &release->run, op->core->wall.ns / 1000000);
-    if (grants)
+    if (grants) {
+        hf_misses_count(
+            job, hf_cron_index_lines(&op->core->jobs.cron, job->last.key),
+            next);
         hf_job_grant(job, next);
+    }
     op->u.release.leaves_job_idle = !job->unfinished.run.started_ms;
     if (grants || op->job.is_cached ||
         (release->hold.mode == HF_EXCLUSIVE &&

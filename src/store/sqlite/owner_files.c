@@ -190,7 +190,13 @@ bool hf_owner_commit(struct hf_owner *owner)
         owner->commits++;
         write_record(owner);
         hf_owner_reserve(owner, owner->log_pages >= LOG_PAGES_MAX);
+    } else if (db->is_full) {
+        hf_owner_reserve(owner, false);
     }
+    if (db->is_full)
+        snprintf(owner->status.no_grants, sizeof(owner->status.no_grants),
+                 "the disk of the store is full, so no lock is granted; make "
+                 "room on it");
     return true;
 }
 
