@@ -117,6 +117,9 @@ static void add_times(const struct lockrun_options *options,
     else if (class->hold_max_ms > 0)
         add_span("max-run ", hf_duration_ms(class->hold_max_ms),
                  ", set by the class", out);
+    if (options->retry.number)
+        (void)hf_buf_printf(out, "retry    up to %d times\n",
+                            (int)options->retry.number);
 }
 
 static void add_period(const struct lockrun_options *options,

@@ -5,8 +5,10 @@
 #include "cmd/lockrun/acquire/get_key.h"
 #include "cmd/lockrun/acquire/unlocked.h"
 #include "cmd/lockrun/finish/finish.h"
+#include "cmd/lockrun/prepare/line.h"
 #include "cmd/lockrun/prepare/not_started.h"
 #include "cmd/lockrun/prepare/prepare.h"
+#include "cmd/lockrun/supervise/retry.h"
 #include "cmd/lockrun/supervise/supervise.h"
 
 static void (*const performers[ACTION_EXIT + 1])(struct run *) = {
@@ -17,6 +19,7 @@ static void (*const performers[ACTION_EXIT + 1])(struct run *) = {
     [ACTION_CAPTURE_SIGNALS] = run_capture_signals,
     [ACTION_OPEN_STORE] = run_open_store,
     [ACTION_OPEN_SESSION] = run_open_session,
+    [ACTION_CHECK_LINE] = run_check_line,
     [ACTION_CHOOSE_KEY] = run_choose_key,
     [ACTION_LIST_SLOTS] = run_list_slots,
     [ACTION_AWAIT_DYING_HOLDER] = run_await_dying_holder,
@@ -44,6 +47,8 @@ static void (*const performers[ACTION_EXIT + 1])(struct run *) = {
     [ACTION_TERMINATE_JOB] = run_terminate_job,
     [ACTION_KILL_JOB] = run_kill_job,
     [ACTION_END_JOB] = run_end_job,
+    [ACTION_REPORT_ATTEMPT] = run_report_attempt,
+    [ACTION_CLEAR_ATTEMPT] = run_clear_attempt,
     [ACTION_REPORT_OUTCOME] = run_report_outcome,
     [ACTION_REPORT_SURVIVORS] = run_report_survivors,
     [ACTION_RECORD_JOB_GONE] = run_record_job_gone,

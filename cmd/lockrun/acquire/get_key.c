@@ -172,6 +172,7 @@ void run_report_delay(struct run *run)
         options->full_key[0] ? options->full_key : options->job_name;
     struct hf_duration left =
         hf_time_since(run->fsm.delayed_until, run->fsm.now);
+    const struct hf_error *cause = hf_session_error(run->fsm.session);
     struct hf_holder who = {.program = ""};
 
     naming_holder(options, &run->program, &who);
@@ -179,7 +180,9 @@ void run_report_delay(struct run *run)
         text, sizeof(text), "%s is delayed for up to %s: %s",
         *name ? name : who.program,
         hf_duration_print(hf_duration_ms(left.ns / 1000000000 * 1000)).text,
-        hf_session_error(run->fsm.session)->text);
+        cause->code && cause->code != HF_ERR_BUSY
+            ? cause->text
+            : "a run from before an outage still has the lock");
     (void)system_log_write(LOG_WARNING, text);
 }
 
@@ -262,6 +265,16 @@ static void say_refused(const struct run *run, const char *what)
         run_is_named(run) ? "show " : "ls", run_is_named(run) ? key : "");
 }
 
+/* Whether our line is skipped because it still runs on another host. All hosts
+ * with the line are, so only that one says so. */
+static bool is_told_elsewhere(const struct run *run,
+                              const struct hf_hold_info *holder)
+{
+    return holder && holder->is_foreign && holder->who.run.started_ms &&
+           run->fsm.schedule.last_ms && run->fsm.job_run.period_ms &&
+           !run->options->key;
+}
+
 static void report_busy(struct run *run)
 {
     const struct hf_request *busy = hf_session_busy(run->fsm.session);
@@ -269,7 +282,7 @@ static void report_busy(struct run *run)
     struct hf_hold_info *holder = fsm_first_blocker(&run->fsm);
     uint64_t waiting = busy->out.acquire.blockers.waiting;
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
-    bool is_silent = options->skips;
+    bool is_silent = options->skips || is_told_elsewhere(run, holder);
     const char *what;
 
     if (run->fsm.slots.why_busy)

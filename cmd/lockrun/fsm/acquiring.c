@@ -137,6 +137,8 @@ static void handle_rules(struct fsm *fsm)
                                             : ACTION_FORGET_RULES);
     fsm_emit(fsm, ACTION_CHOOSE_KEY);
     fsm_emit(fsm, ACTION_CAPTURE_SIGNALS);
+    if (fsm->is_delayed)
+        fsm_emit(fsm, ACTION_CHECK_LINE);
     if (fsm->options->expect_every.is_given)
         fsm_emit(fsm, ACTION_SEND_EXPECT);
     fsm_move(fsm, PHASE_NAMING);
@@ -281,14 +283,15 @@ void fsm_step_leaving(struct fsm *fsm)
 
 static void handle_busy(struct fsm *fsm)
 {
+    const struct hf_request *busy = hf_session_busy(fsm->session);
+
     if (fsm->slots.count && !fsm->slots.why_busy) {
         fsm_move(fsm, PHASE_CONNECTING);
         return;
     }
     /* The holder may be a run that the outage has stopped. */
-    if (fsm->is_delayed &&
-        !hf_session_busy(fsm->session)->out.acquire.is_duplicate &&
-        fsm_delay(fsm))
+    if ((fsm->is_delayed || busy->may_pass) &&
+        !busy->out.acquire.is_duplicate && fsm_delay(fsm))
         return;
     /* Only a local store can see that a holder is dead; an arbiter waits for
      * the lease to expire. */
@@ -376,22 +379,34 @@ static bool may_pass(const struct fsm *fsm)
            (err == HF_ERR_OVERLOADED && !hf_session_is_too_slow(fsm->session));
 }
 
+static bool is_delaying_freeze(const struct fsm *fsm)
+{
+    return hf_session_error(fsm->session)->code == HF_ERR_FROZEN &&
+           hf_session_busy(fsm->session)->may_pass;
+}
+
 /* Whether -w covers the failure of the session. An operator may also unseal a
  * store at any moment. */
 static bool waits_for_arbiter(const struct fsm *fsm)
 {
-    return (may_pass(fsm) ||
+    return (may_pass(fsm) || is_delaying_freeze(fsm) ||
             hf_session_error(fsm->session)->code == HF_ERR_SEALED) &&
            hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) &&
            fsm->options->wait.is_given && remaining_wait_ms(fsm) > 2 * RETRY_MS;
 }
 
-/* After a power cut, the first arbiter to return may have a wrong clock. */
+/* A line waits through all that keeps the service from granting. After a power
+ * cut, the first arbiter may have a wrong clock, which also fails the
+ * handshake.
+ */
 static bool may_delay(const struct fsm *fsm)
 {
-    return may_pass(fsm) ||
-           (fsm->is_delayed &&
-            hf_session_error(fsm->session)->code == HF_ERR_CLOCK);
+    enum hf_err err = hf_session_error(fsm->session)->code;
+
+    return may_pass(fsm) || is_delaying_freeze(fsm) || err == HF_ERR_NOSPACE ||
+           err == HF_ERR_NOMEM || err == HF_ERR_CLOCK ||
+           err == HF_ERR_UNVERIFIED ||
+           (err == HF_ERR_DENIED && hf_session_busy(fsm->session)->may_pass);
 }
 
 void fsm_step_failed(struct fsm *fsm)
@@ -413,7 +428,7 @@ void fsm_step_failed(struct fsm *fsm)
     } else if (may_delay(fsm) && fsm_delay(fsm)) {
         fsm_emit(fsm, ACTION_REPORT_RETRY);
     } else {
-        fsm_fail(fsm, hf_session_error(fsm->session));
+        fsm_give_up(fsm, hf_session_error(fsm->session));
     }
 }
 

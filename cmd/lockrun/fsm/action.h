@@ -36,6 +36,9 @@ enum action {
     /* Check the options against fsm->rules. Answer: fsm_set_key and
      * fsm_set_job_run. */
     ACTION_CHOOSE_KEY,
+    /* If the line of a delayed run has left the host's crontabs, answer with
+     * fsm_line_removed. */
+    ACTION_CHECK_LINE,
     ACTION_SEND_EXPECT, /* Send fsm_expect_request. It may fail. */
     /* Send slots_list_request. Answer: fsm_slots_listed or fsm_outer_found. */
     ACTION_LIST_SLOTS,
@@ -53,7 +56,7 @@ enum action {
     ACTION_REPORT_WAITING_FOR_SLOT,
     ACTION_REPORT_PLACE_LOST,
     ACTION_REPORT_RETRY,    /* No arbiter has answered, but time is left. */
-    ACTION_REPORT_DELAY,    /* An outage has begun to delay the run. */
+    ACTION_REPORT_DELAY,    /* The run has begun to be delayed. */
     ACTION_REPORT_SIGNAL,   /* A signal has ended the wait. */
     ACTION_REPORT_BUSY,     /* The key is taken, or the run is a duplicate. */
     ACTION_REPORT_UNLOCKED, /* The job starts or continues without a lock. */
@@ -73,6 +76,10 @@ enum action {
     /* The job has run for too long: send SIGTERM, and SIGKILL after fsm_grace.
      */
     ACTION_END_JOB,
+    /* An attempt of --retry has failed, and the next begins after fsm->delay.
+     */
+    ACTION_REPORT_ATTEMPT,
+    ACTION_CLEAR_ATTEMPT,    /* The next begins now, so discard the last. */
     ACTION_REPORT_OUTCOME,   /* fsm->outcome now says how the job has ended. */
     ACTION_REPORT_SURVIVORS, /* Some processes could not be killed. */
     ACTION_RECORD_JOB_GONE,  /* No process is left, or none was started. */

@@ -159,6 +159,7 @@ static void step(struct fsm *fsm)
         [PHASE_STARTING] = fsm_step_starting,
         [PHASE_RUNNING] = fsm_step_running,
         [PHASE_VERIFYING] = fsm_step_verifying,
+        [PHASE_RETRYING] = fsm_step_retrying,
         [PHASE_JOB_GONE] = fsm_step_job_gone,
         [PHASE_RELEASING] = fsm_step_releasing,
         [PHASE_ENDING] = step_ending,
@@ -195,7 +196,7 @@ struct hf_time fsm_wake_at(const struct fsm *fsm)
         at = hf_time_min(at, fsm->slots.poll_at);
     if (fsm->phase == PHASE_RUNNING)
         at = hf_time_min(at, fsm->max_run_at);
-    if (fsm_is_hurried(fsm))
+    if (fsm->phase == PHASE_RETRYING || fsm_is_hurried(fsm))
         at = hf_time_min(at, fsm->resume_at);
     return at;
 }

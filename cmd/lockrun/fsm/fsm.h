@@ -34,6 +34,7 @@ enum phase {
     PHASE_STARTING,
     PHASE_RUNNING,
     PHASE_VERIFYING, /* The job was found gone only after its deadline. */
+    PHASE_RETRYING,  /* between two attempts of --retry */
     PHASE_JOB_GONE,
     PHASE_RELEASING,
     PHASE_ENDING,   /* The exit status is known. */
@@ -70,8 +71,8 @@ struct fsm {
     struct hf_wall wall;
 
     uint64_t random;
-    struct hf_duration delay; /* of --jitter, or before a restart */
-    /* when CONNECTING, PAUSING or a hurried RELEASING ends */
+    struct hf_duration delay; /* of --jitter, or before a restart or retry */
+    /* when CONNECTING, RETRYING, PAUSING or a hurried RELEASING ends */
     struct hf_time resume_at;
     struct hf_duration back_off; /* of --restart; 0 in the first run */
 
@@ -98,14 +99,19 @@ struct fsm {
     bool has_seen_refusal;
     /* The times of our crontab line. All zeros unless cron has started it. */
     struct hf_schedule_times schedule;
-    /* The run has met an outage, and keeps trying until `delayed_until`. */
+    /* The run has met an outage or a freeze that delays, and keeps trying until
+     * `delayed_until`. That is `delayed_until_ms` on the wall clock, which also
+     * counts while the machine is suspended. */
     bool is_delayed;
     struct hf_time delayed_until;
+    int64_t delayed_until_ms;
 
     enum protection protection;
     struct hf_time granted_at;
     struct hf_time max_run_at;
     bool is_over_max_run;
+    unsigned int retries;  /* how many attempts of --retry came before this */
+    enum hf_ending ending; /* of the last attempt, for the job's record */
 
     struct hf_error error;
     struct outcome outcome;
@@ -150,6 +156,8 @@ void fsm_open_session(struct fsm *fsm, const struct hf_session_options *given);
 /* `list` has passed slots_filter_list, unless `error` is not NULL. */
 void fsm_slots_listed(struct fsm *fsm, const struct hf_request *list,
                       const struct hf_error *error);
+/* The crontab line of a delayed run is gone. */
+void fsm_line_removed(struct fsm *fsm);
 /* The store has confirmed that the holder which blocked us is dead. */
 void fsm_holder_died(struct fsm *fsm);
 /* We run inside the job that holds the key. */

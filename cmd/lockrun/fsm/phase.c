@@ -23,8 +23,10 @@ void fsm_move(struct fsm *fsm, enum phase to)
         [PHASE_FAILING_OPEN] = TO(STARTING) | TO(ENDING),
         [PHASE_GRANTED] = TO(STARTING),
         [PHASE_STARTING] = TO(RUNNING) | TO(JOB_GONE),
-        [PHASE_RUNNING] = TO(VERIFYING) | TO(JOB_GONE) | TO(ENDING),
-        [PHASE_VERIFYING] = TO(JOB_GONE),
+        [PHASE_RUNNING] =
+            TO(VERIFYING) | TO(RETRYING) | TO(JOB_GONE) | TO(ENDING),
+        [PHASE_VERIFYING] = TO(RETRYING) | TO(JOB_GONE),
+        [PHASE_RETRYING] = TO(STARTING) | TO(JOB_GONE),
         [PHASE_JOB_GONE] = TO(RELEASING) | TO(ENDING),
         [PHASE_RELEASING] = TO(ENDING),
         [PHASE_ENDING] = TO(FINISHED),
@@ -135,7 +137,8 @@ void fsm_abort(struct fsm *fsm, int status, const char *cause)
         fsm_move(fsm, PHASE_ENDING);
         return;
     }
-    fsm_set_result(fsm, HF_ENDING_NOT_STARTED);
+    /* An earlier attempt has used up the period. */
+    fsm_set_result(fsm, fsm->retries ? HF_ENDING_EXIT : HF_ENDING_NOT_STARTED);
     fsm_emit(fsm, ACTION_RECORD_JOB_GONE);
     fsm_move(fsm, PHASE_JOB_GONE);
 }

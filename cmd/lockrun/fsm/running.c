@@ -7,6 +7,9 @@
 /* A release is tried for as long as the lease lasts, but only for this long
  * once a signal has asked lockrun to end. */
 #define RELEASE_WHEN_STOPPED hf_duration_ms(12000)
+/* The pauses of --retry double from the first to the longest. */
+#define RETRY_PAUSE_FIRST hf_duration_ms(10000)
+#define RETRY_PAUSE_MOST hf_duration_ms(300000)
 
 /* Whether a job that holds the lock may keep running after its deadline, given
  * the present state of the session. */
@@ -64,10 +67,12 @@ static void set_max_run(struct fsm *fsm)
 void fsm_step_starting(struct fsm *fsm)
 {
     fsm->transport->wait_until.ns = 0;
-    fsm->granted_at = fsm->now;
     fsm->outcome.job_token = hf_session_token(fsm->session);
-    /* --max-run counts from the grant. */
-    set_max_run(fsm);
+    /* --max-run counts from the grant, and covers all attempts. */
+    if (!fsm->retries) {
+        fsm->granted_at = fsm->now;
+        set_max_run(fsm);
+    }
     fsm_emit(fsm, ACTION_START_JOB);
 }
 
@@ -141,11 +146,9 @@ void fsm_step_running(struct fsm *fsm)
 static bool must_finish(const struct fsm *fsm)
 {
     const struct lockrun_options *options = fsm->options;
-    bool is_worker =
-        options->expect_every.is_given && !options->expect_every.duration.ns;
 
     return (options->is_cron_shell || fsm->schedule.last_ms) &&
-           !fsm->job_run.is_service && !is_worker &&
+           !hf_job_run_is_endless(&fsm->job_run) &&
            options->verdict.index != VERDICT_SHELL;
 }
 
@@ -208,9 +211,7 @@ static enum hf_ending decide_outcome(struct fsm *fsm)
 
 static void conclude(struct fsm *fsm)
 {
-    enum hf_ending ending = decide_outcome(fsm);
-
-    fsm_set_result(fsm, ending);
+    fsm_set_result(fsm, fsm->ending);
     if (fsm->options->is_by_hand)
         fsm->outcome.status = outcome_verdict(&fsm->outcome);
     fsm_emit(fsm, ACTION_REPORT_OUTCOME);
@@ -221,6 +222,53 @@ static void conclude(struct fsm *fsm)
     } else {
         fsm_emit(fsm, ACTION_RECORD_JOB_GONE);
         fsm_move(fsm, PHASE_JOB_GONE);
+    }
+}
+
+static bool may_retry(const struct fsm *fsm)
+{
+    const struct outcome *outcome = &fsm->outcome;
+
+    return fsm->retries < fsm->options->retry.number &&
+           outcome_verdict(outcome) && !outcome->cause &&
+           fsm->protection == PROTECTION_HELD &&
+           !outcome->job.was_told_to_end && !outcome->job.has_survivors;
+}
+
+static void end_attempt(struct fsm *fsm)
+{
+    fsm->ending = decide_outcome(fsm);
+    fsm->delay = fsm->retries
+                     ? hf_duration_min((struct hf_duration){2 * fsm->delay.ns},
+                                       RETRY_PAUSE_MOST)
+                     : RETRY_PAUSE_FIRST;
+    fsm->resume_at = hf_time_add(fsm->now, fsm->delay);
+    if (may_retry(fsm) && !hf_time_reached(fsm->max_run_at, fsm->resume_at)) {
+        fsm_emit(fsm, ACTION_REPORT_ATTEMPT);
+        fsm_move(fsm, PHASE_RETRYING);
+    } else {
+        conclude(fsm);
+    }
+}
+
+/* If no further attempt can start, the run ends as its last one did. */
+void fsm_step_retrying(struct fsm *fsm)
+{
+    enum hf_session_event event = fsm_session_event(fsm);
+
+    if (event == HF_SESSION_TERM || event == HF_SESSION_KILL ||
+        fsm->outcome.late_signal ||
+        hf_time_reached(fsm->max_run_at, fsm->now)) {
+        conclude(fsm);
+    } else if (event != HF_SESSION_NO_EVENT) {
+        return;
+    } else if (!hf_time_reached(fsm->resume_at, fsm->now)) {
+        fsm_emit(fsm, ACTION_WAIT);
+    } else {
+        fsm->retries++;
+        fsm->outcome = (struct outcome){.status = 0};
+        fsm_emit(fsm, ACTION_CLEAR_ATTEMPT);
+        fsm_move(fsm, PHASE_STARTING);
     }
 }
 
@@ -240,7 +288,7 @@ void fsm_job_ended(struct fsm *fsm, const struct job_end *end)
     if (!end->has_survivors && hf_time_reached(kill_at, fsm->now))
         fsm_move(fsm, PHASE_VERIFYING);
     else
-        conclude(fsm);
+        end_attempt(fsm);
 }
 
 void fsm_step_verifying(struct fsm *fsm)
@@ -248,7 +296,7 @@ void fsm_step_verifying(struct fsm *fsm)
     if (handle_session_event(fsm))
         return;
     publish_lease(fsm);
-    conclude(fsm);
+    end_attempt(fsm);
 }
 
 static void end_after_job(struct fsm *fsm)

@@ -47,12 +47,15 @@ bool fsm_apply_schedule(struct fsm *fsm);
 /* After an outage, or a busy key: returns whether the run is delayed, and will
  * ask again. */
 bool fsm_delay(struct fsm *fsm);
+/* Like fsm_fail, but names the job and the wait if the run was delayed. */
+void fsm_give_up(struct fsm *fsm, const struct hf_error *error);
 
 /* ---- running.c ---- */
 
 void fsm_step_starting(struct fsm *fsm);
 void fsm_step_running(struct fsm *fsm);
 void fsm_step_verifying(struct fsm *fsm);
+void fsm_step_retrying(struct fsm *fsm);
 void fsm_step_job_gone(struct fsm *fsm);
 void fsm_step_releasing(struct fsm *fsm);
 

@@ -77,6 +77,11 @@ void once_set_period(const struct lockrun_options *options,
     run->is_service = options->restarts ||
                       (!run->period_ms && !options->is_by_hand &&
                        options->wait.duration.ns == HF_DURATION_FOREVER.ns);
+    run->is_worker =
+        options->expect_every.is_given && !options->expect_every.duration.ns;
+    run->warn_after_ms = hf_duration_to_ms_up(options->warn_after.duration);
+    if (options->warn_after.is_given && !run->warn_after_ms)
+        run->warn_after_ms = HF_WARN_OFF;
 }
 
 bool once_is_other_job(const struct lockrun_options *options,

@@ -197,6 +197,9 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
             error,
             "--restart ends the whole job before the next run, so it cannot be "
             "used with --nested=join, --leftover=wait or --leftover=leave");
+    if (options->retry.number && (options->restarts || options->joins))
+        return refuse(error, "--retry must see the job end once, so it cannot "
+                             "be used with --restart or --nested=join");
     if (hf_class_check_name(options->class_name, error))
         return error->code;
     if (options->key && hf_key_complete(options->key, options->full_key, error))

@@ -43,6 +43,8 @@ struct lockrun_options {
     struct hf_opt_duration ttl;
     struct hf_opt_duration grace;
     struct hf_opt_duration max_run;
+    struct hf_opt_duration warn_after;
+    struct hf_opt_number retry;
     const char *note;
     const char *store;
 

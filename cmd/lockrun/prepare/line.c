@@ -58,3 +58,9 @@ void run_find_line(struct run *run)
     if (line.times.last_ms)
         fsm_set_schedule(&run->fsm, line.times);
 }
+
+void run_check_line(struct run *run)
+{
+    if (!look_up(run).is_listed)
+        fsm_line_removed(&run->fsm);
+}

@@ -9,4 +9,7 @@
  * the times of our line, or that we are a bystander (struct hf_job_run). */
 void run_find_line(struct run *run);
 
+/* Performs ACTION_CHECK_LINE. */
+void run_check_line(struct run *run);
+
 #endif

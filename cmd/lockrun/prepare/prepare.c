@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/duration.h"
+#include "client/job/starter.h"
 #include "cmd/lockrun/holder/naming.h"
 #include "cmd/lockrun/prepare/line.h"
 #include "cmd/lockrun/prepare/not_started.h"
@@ -65,6 +66,23 @@ static int find_program(struct run *run)
     return status;
 }
 
+/* Cron closes the pipe of a job's input at once, but the machine may be busy.
+ */
+static int keep_input(struct run *run)
+{
+    enum { WAIT_MS = 1000, WAIT_UNDER_CRON_MS = 30000 };
+    struct hf_error error;
+    bool is_under_cron;
+
+    if (!run->options->retry.number)
+        return 0;
+    is_under_cron = run->options->is_cron_shell || hf_starter_find().is_cron;
+    if (rewind_prepare(&run->rewind,
+                       is_under_cron ? WAIT_UNDER_CRON_MS : WAIT_MS, &error))
+        return run_fail(run, &error);
+    return 0;
+}
+
 /* Initialises all that one run of --restart does not pass on to the next. */
 static void reset(struct run *run)
 {
@@ -113,7 +131,7 @@ void run_prepare(struct run *run)
      */
     job_run.started_ms = run->sys->wall(run->sys).ns / 1000000;
     if (open_events(run) || get_random(run, &random, sizeof(random)) ||
-        find_program(run))
+        find_program(run) || keep_input(run))
         return;
     memcpy(job_run.id, random.id, sizeof(random.id));
     fsm_set_job_run(&run->fsm, &job_run);

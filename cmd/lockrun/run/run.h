@@ -19,6 +19,7 @@
 #include "cmd/lockrun/process/oom.h"
 #include "cmd/lockrun/process/output.h"
 #include "cmd/lockrun/process/probes.h"
+#include "cmd/lockrun/process/rewind.h"
 #include "cmd/lockrun/process/state_writer.h"
 #include "process/program.h"
 #include "process/signals.h"
@@ -39,6 +40,7 @@ struct run {
     struct state_writer state_writer;
     bool may_start_too_late; /* as in struct hf_cron_line */
     struct probes probes;
+    struct rewind rewind; /* only with --retry */
     struct job job;
     int clock_fd; /* from clock_watch_open, or -1 */
     struct output output;
