@@ -21,6 +21,7 @@ struct world {
     bool is_unconfirmed;
     bool is_unreadable;
     bool is_chat_down;
+    bool is_chat_slow; /* It shows each message, but does not confirm it. */
     char last[MESSAGE_BYTES_MAX + 1];
 };
 
@@ -65,7 +66,8 @@ static int pass(struct world *world, int seconds)
         assert_false(message.text.failed);
         if (!world->is_chat_down) {
             snprintf(world->last, sizeof(world->last), "%s", message.text.data);
-            tracker_delivered(&world->tracker);
+            (world->is_chat_slow ? tracker_unconfirmed
+                                 : tracker_delivered)(&world->tracker);
             delivered++;
         }
         hf_buf_clear(&message.text);
@@ -102,6 +104,40 @@ static int tear_down(void **state)
     tracker_clear(&world->tracker);
     free(world);
     return 0;
+}
+
+static void
+an_unconfirmed_message_is_repeated_at_growing_intervals(void **state)
+{
+    struct world *world = *state;
+
+    world->is_chat_slow = true;
+    world->findings[SOURCE_JOBS] = 1;
+    assert_int_equal(pass(world, 140), 2);
+    assert_int_equal(pass(world, HOUR), 6);
+    /* News does not wait for the next repetition. */
+    world->findings[SOURCE_JOBS] = 2;
+    assert_told(world, 24, "2 new");
+}
+
+static void a_successor_repeats_no_recovery_that_its_log_lacks(void **state)
+{
+    struct hf_buf log = HF_BUF_INIT(4000);
+    struct world *world = *state;
+
+    world->findings[SOURCE_JOBS] = 400;
+    world->recovery_id = 5000;
+    assert_told(world, 30, "400 new but already over");
+    (void)hf_buf_add_str(&log, "\n");
+    tracker_save(&world->tracker, 4000, &log);
+    tracker_clear(&world->tracker);
+    tracker_begin(&world->tracker, world->now * INT64_C(1000), 0);
+    world->tracker.told_ms = 5000;
+    tracker_load(&world->tracker, log.data);
+    assert_quiet(world, MINUTE);
+    world->recovery_id = 5001;
+    assert_told(world, 30, "400 new but already over");
+    hf_buf_clear(&log);
 }
 
 static void a_problem_and_its_end_are_told_once(void **state)
@@ -446,6 +482,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         IN_WORLD(a_problem_and_its_end_are_told_once),
+        IN_WORLD(an_unconfirmed_message_is_repeated_at_growing_intervals),
+        IN_WORLD(a_successor_repeats_no_recovery_that_its_log_lacks),
         IN_WORLD(a_job_that_fails_every_other_run_is_one_problem),
         IN_WORLD(a_summary_comes_once_a_day),
         IN_WORLD(a_failure_between_two_rounds_is_told),

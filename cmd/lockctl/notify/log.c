@@ -25,6 +25,7 @@ bool notify_log_load(struct lockctl *ctl, struct notify_log *log,
         *log = (struct notify_log){saved[SAVED], saved[SERVED], saved[TOLD],
                                    saved[OUTAGE_FROM], saved[OUTAGE_UNTIL]};
         tracker->summary_day = (int)saved[DAY];
+        tracker->told_ms = log->told_ms;
         tracker_load(tracker, rest);
     } else if (is_read && !log->saved_ms) {
         tracker->summary_day = -1;

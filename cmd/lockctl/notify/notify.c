@@ -7,141 +7,22 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/signalfd.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "base/file.h"
 #include "client/config.h"
 #include "client/remote/remote_open.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/output.h"
-#include "cmd/lockctl/notify/deliver.h"
-#include "cmd/lockctl/notify/election.h"
-#include "cmd/lockctl/notify/poller.h"
-
-enum { ROUND_PAUSE_MS = 2000, SUMMARY_HOUR = 9, FAILURES_TO_RESIGN = 3 };
-/* The poster writes its log at least this often, which dates an outage. */
-enum { SAVE_EVERY_MS = 30 * 1000 };
-#define ABSTAIN hf_duration_ms(10000)
-/* A server that has left its message to another still warns for this long. By
- * then the other warns, unless it has delivered the message. */
-enum { HANDOVER_MS = 90 * 1000 };
-
-struct notifier {
-    struct lockctl *ctl;
-    char server[HF_HOST_SIZE];
-    struct hf_config config;
-    char webhook[HF_WEBHOOK_SIZE]; /* kept while the arbiter does not answer */
-    char webhook_file[PATH_MAX];   /* keeps it across our restarts; or "" */
-    struct hf_notifier_in report;
-    unsigned failures;   /* deliveries in a row that have failed */
-    int64_t failed_ms;   /* the last of them, by the tracker's clock */
-    bool is_unreachable; /* see deliver_to_webhook */
-    bool is_log_outdated;
-    struct election election;
-    struct tracker tracker;
-    struct poller poller;
-};
-
-/* Without the saved address, we could not report an arbiter that has not come
- * up after a reboot. */
-static void load_webhook(struct notifier *notifier)
-{
-    struct hf_buf text = HF_BUF_INIT(HF_WEBHOOK_SIZE);
-    const char *folder = getenv("STATE_DIRECTORY");
-
-    if (!folder)
-        return;
-    snprintf(notifier->webhook_file, sizeof(notifier->webhook_file),
-             "%s/webhook", folder);
-    if (hf_file_read(AT_FDCWD, notifier->webhook_file, &text) == 0 && text.size)
-        snprintf(notifier->webhook, sizeof(notifier->webhook), "%s", text.data);
-    hf_buf_clear(&text);
-}
-
-static void save_webhook(const struct notifier *notifier)
-{
-    struct hf_buf text = HF_BUF_INIT(HF_WEBHOOK_SIZE);
-    int errnum;
-
-    if (!notifier->webhook_file[0])
-        return;
-    (void)hf_buf_add_str(&text, notifier->webhook);
-    errnum = hf_file_write(AT_FDCWD, notifier->webhook_file, &text, 0600,
-                           HF_FILE_DURABLE);
-    hf_buf_clear(&text);
-    if (!errnum)
-        return;
-    /* The old address may have been given up because it has leaked. */
-    (void)unlink(notifier->webhook_file);
-    lockctl_note("cannot write %s: %s; after a restart, nothing is posted "
-                 "until the arbiter answers",
-                 notifier->webhook_file, strerror(errnum));
-}
-
-/* Sends our report to the arbiter, and gets the webhook. */
-static enum hf_err ask_arbiter(struct notifier *notifier,
-                               struct hf_error *error)
-{
-    struct hf_request request = {.kind = HF_REQUEST_NOTIFIER,
-                                 .in.notifier = notifier->report};
-    enum hf_err err;
-
-    request.in.notifier.has_command = notifier->config.notify_command != NULL;
-    err = lockctl_call(notifier->ctl, &request, error);
-    if (!err && strcmp(notifier->webhook, request.out.webhook) != 0) {
-        memcpy(notifier->webhook, request.out.webhook, HF_WEBHOOK_SIZE);
-        save_webhook(notifier);
-    }
-    hf_request_clear(&request);
-    return err;
-}
-
-static bool has_destination(const struct notifier *notifier)
-{
-    return notifier->config.notify_command || notifier->webhook[0];
-}
-
-/* Delivers the message, and frees it. */
-static enum hf_err deliver(struct notifier *notifier, struct message *message,
-                           struct hf_error *error)
-{
-    const char *command = notifier->config.notify_command;
-    enum hf_err err;
-
-    if (message->text.failed)
-        err =
-            hf_error_set(error, HF_ERR_NOMEM, "out of memory for the message");
-    else if (command)
-        err = deliver_to_command(command, message->text.data, error);
-    else
-        err = deliver_to_webhook(notifier->webhook, message->text.data,
-                                 &notifier->is_unreachable, error);
-    hf_buf_clear(&message->text);
-    return err;
-}
+#include "cmd/lockctl/notify/notifier.h"
 
 static enum hf_err send_test(struct notifier *notifier, struct hf_error *error)
 {
     struct lockctl *ctl = notifier->ctl;
-    struct message message;
     struct hf_json json;
 
-    notifier->report.is_test = true;
-    if (ask_arbiter(notifier, error))
-        return error->code;
-    if (!has_destination(notifier))
-        return hf_error_set(
-            error, HF_ERR_CONFIG,
-            "the policy names no webhook; add \"notify: URL\" to "
-            "arbiter.yaml, and run lockctl policy apply");
-    message_begin(&message, "", notifier->server,
-                  "this is a test; problems will be posted here");
-    if (deliver(notifier, &message, error))
+    if (notifier_test(notifier, error))
         return error->code;
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
@@ -150,116 +31,6 @@ static enum hf_err send_test(struct notifier *notifier, struct hf_error *error)
     } else {
         (void)hf_buf_add_str(&ctl->out, "the test message was delivered\n");
     }
-    return HF_ERR_OK;
-}
-
-/* ---- the service --------------------------------------------------------- */
-
-/* Returns a number that changes each day at SUMMARY_HOUR, local time. */
-static int summary_day(struct hf_sys *sys)
-{
-    time_t seconds = (time_t)(sys->wall(sys).ns / 1000000000);
-    struct tm date = {.tm_wday = 0};
-
-    (void)localtime_r(&seconds, &date);
-    return (date.tm_wday + (date.tm_hour >= SUMMARY_HOUR)) % 7;
-}
-
-static void post_news(struct notifier *notifier)
-{
-    char *undelivered = notifier->report.undelivered;
-    struct tracker *tracker = &notifier->tracker;
-    struct message message;
-    struct hf_error error;
-
-    if (!tracker_compose(tracker, notifier->server, &message)) {
-        if (!tracker_has_news(tracker) &&
-            (tracker->is_posting ||
-             tracker->now_ms - notifier->failed_ms > HANDOVER_MS))
-            undelivered[0] = '\0';
-    } else if (deliver(notifier, &message, &error)) {
-        lockctl_note("%s; the message will be retried", error.text);
-        notifier->failures++;
-        notifier->failed_ms = tracker->now_ms;
-        snprintf(undelivered, HF_NOTE_SIZE, "%.*s", HF_NOTE_SIZE - 1,
-                 error.text);
-    } else {
-        lockctl_note("a message was delivered");
-        undelivered[0] = '\0';
-        tracker_delivered(tracker);
-        notifier->is_log_outdated = true;
-    }
-}
-
-/* A server that cannot deliver leaves the lock to another, which may reach the
- * chat. */
-static enum notify_holder elect(struct notifier *notifier)
-{
-    struct hf_sys *sys = &notifier->ctl->sys;
-
-    if (!notifier->report.undelivered[0])
-        notifier->failures = 0;
-    if (notifier->failures >= FAILURES_TO_RESIGN) {
-        notifier->failures = 0;
-        election_resign(&notifier->election);
-        notifier->election.abstains_until =
-            hf_time_add(sys->steady(sys), ABSTAIN);
-    }
-    return election_run(&notifier->election);
-}
-
-static void save_log(struct notifier *notifier)
-{
-    struct poller *poller = &notifier->poller;
-
-    if (!poller->log.told_ms || !tracker_has_news(&notifier->tracker))
-        poller->log.told_ms = poller->jobs_read_ms;
-    if (notifier->is_log_outdated ||
-        llabs(poller->now_ms - poller->log.saved_ms) >= SAVE_EVERY_MS)
-        notifier->is_log_outdated = !notify_log_save(
-            notifier->ctl, &poller->log, &notifier->tracker, poller->now_ms);
-}
-
-/* If notifications are switched on again, they begin anew. */
-static void switch_off(struct notifier *notifier)
-{
-    if (notifier->election.token)
-        notify_log_delete(notifier->ctl);
-    election_resign(&notifier->election);
-    tracker_clear(&notifier->tracker);
-    notifier->report.undelivered[0] = '\0';
-    notifier->poller.log = (struct notify_log){.saved_ms = 0};
-    notifier->poller.log_token = 0;
-}
-
-/* Returns an error only if another round would not help. */
-static enum hf_err run_round(struct notifier *notifier, struct hf_error *error)
-{
-    struct hf_sys *sys = &notifier->ctl->sys;
-    enum notify_holder holder = HOLDER_UNKNOWN;
-    enum hf_err err = ask_arbiter(notifier, error);
-
-    if (err == HF_ERR_DENIED)
-        return err;
-    if (!has_destination(notifier)) {
-        switch_off(notifier);
-        return HF_ERR_OK;
-    }
-    /* A move between clusters waits for the locks of the moving keys. */
-    if (notifier->poller.is_moving)
-        election_resign(&notifier->election);
-    if (!err)
-        holder = elect(notifier);
-    tracker_begin(&notifier->tracker, sys->steady(sys).ns / 1000000,
-                  summary_day(sys));
-    poller_run(&notifier->poller, holder, notifier->election.token);
-    if (notifier->tracker.has_failed)
-        return hf_error_set(error, HF_ERR_NOMEM,
-                            "out of memory for the problems");
-    post_news(notifier);
-    if (holder == HOLDER_SELF && notifier->tracker.is_posting &&
-        notifier->poller.log_token == notifier->election.token)
-        save_log(notifier);
     return HF_ERR_OK;
 }
 
@@ -273,7 +44,7 @@ static bool sleep_unless_stopped(const sigset_t *signals, int fd)
     struct pollfd stop = {.fd = fd, .events = POLLIN};
 
     (void)sigprocmask(SIG_BLOCK, signals, NULL);
-    if (poll(&stop, 1, ROUND_PAUSE_MS) > 0)
+    if (poll(&stop, 1, NOTIFIER_ROUND_PAUSE_MS) > 0)
         return false;
     (void)sigprocmask(SIG_UNBLOCK, signals, NULL);
     return true;
@@ -281,6 +52,7 @@ static bool sleep_unless_stopped(const sigset_t *signals, int fd)
 
 static enum hf_err serve(struct notifier *notifier, struct hf_error *error)
 {
+    const char *folder = getenv("STATE_DIRECTORY");
     sigset_t signals;
     enum hf_err err;
     int fd;
@@ -292,16 +64,17 @@ static enum hf_err serve(struct notifier *notifier, struct hf_error *error)
     if (fd < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot wait for signals");
-    load_webhook(notifier);
+    if (folder)
+        notifier_keep_state(notifier, folder);
     do
-        err = run_round(notifier, error);
+        err = notifier_round(notifier, error);
     while (!err && sleep_unless_stopped(&signals, fd));
-    election_resign(&notifier->election);
     close(fd);
     return err;
 }
 
-static enum hf_err set_up(struct notifier *notifier, struct hf_error *error)
+static enum hf_err set_up(struct notifier *notifier, struct hf_config *config,
+                          struct hf_error *error)
 {
     struct lockctl *ctl = notifier->ctl;
 
@@ -310,9 +83,10 @@ static enum hf_err set_up(struct notifier *notifier, struct hf_error *error)
     if (ctl->is_in_shell && !ctl->options.is_test)
         return hf_error_set(error, HF_ERR_USAGE,
                             "notify is a service; in the shell, add --test");
-    if (hf_config_read(&ctl->sys, hf_config_file(), &notifier->config, error) ||
+    if (hf_config_read(&ctl->sys, hf_config_file(), config, error) ||
         lockctl_open(ctl, true, error))
         return error->code;
+    notifier->command = config->notify_command;
     if (!hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS))
         return hf_error_set(
             error, HF_ERR_USAGE,
@@ -325,22 +99,19 @@ static enum hf_err set_up(struct notifier *notifier, struct hf_error *error)
 
 int lockctl_notify(struct lockctl *ctl)
 {
-    struct notifier notifier = {
-        .ctl = ctl,
-        .election = {.ctl = ctl, .server = notifier.server},
-        .poller = {.ctl = ctl,
-                   .server = notifier.server,
-                   .tracker = &notifier.tracker},
-    };
+    struct hf_config config = {.notify_command = NULL};
+    struct notifier notifier;
     struct hf_error error;
-    enum hf_err err = set_up(&notifier, &error);
+    enum hf_err err;
 
+    notifier_init(&notifier, ctl);
+    err = set_up(&notifier, &config, &error);
     if (!err)
         err = ctl->options.is_test ? send_test(&notifier, &error)
                                    : serve(&notifier, &error);
     if (notifier.poller.http)
         notifier.poller.http->ops->close(notifier.poller.http);
-    tracker_clear(&notifier.tracker);
-    hf_config_clear(&notifier.config);
+    notifier_clear(&notifier);
+    hf_config_clear(&config);
     return err ? lockctl_fail(&error) : 0;
 }

@@ -4,27 +4,20 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "api/health.h"
 #include "api/wire.h"
 #include "base/duration.h"
 #include "base/utc.h"
 #include "cmd/lockctl/context/call.h"
+#include "cmd/lockctl/notify/job_findings.h"
 #include "cmd/lockctl/read/jobs.h"
 
 #define HEALTH_LIMIT hf_duration_ms(5000)
-
-enum {
-    /* More outputs would not fit into a message. */
-    OUTPUTS_MAX = 4,
-    /* Recoveries are read from this long before the last reading. That covers
-     * the differences between clocks. */
-    OVERLAP_MS = HF_CLOCK_TOLERANCE_MS,
-    /* The end of a failure waits for a second run that is due this soon. */
-    CONFIRM_MS = 3 * 60 * 1000,
-    /* A shorter outage is not told afterwards. */
-    OUTAGE_MS = 2 * 60 * 1000
-};
+/* A run that a short gap in the service has cost is counted within this time,
+ * or else its job is overdue. */
+#define GAP_KEPT_MS (11 * HF_PERIOD_MINUTE)
 
 static void see(struct poller *poller, const struct finding *finding,
                 bool is_problem)
@@ -33,143 +26,6 @@ static void see(struct poller *poller, const struct finding *finding,
         (void)tracker_observe(poller->tracker, finding);
     else
         tracker_observe_healthy(poller->tracker, finding);
-}
-
-/* ---- jobs ---------------------------------------------------------------- */
-
-/* Returns whether it has asked the arbiter. */
-static bool add_output(struct poller *poller, const struct hf_job_info *job,
-                       const struct finding *finding)
-{
-    char output[HF_OUTPUT_SIZE];
-
-    if (!job->has_output || job->is_hidden)
-        return false;
-    jobs_read_output(poller->ctl, job, output);
-    tracker_add_output(poller->tracker, finding, output);
-    return true;
-}
-
-static bool has_lost_its_lock(const struct hf_job_info *job)
-{
-    int ending = job->last.result.ending;
-
-    return job->failures &&
-           (ending == HF_ENDING_LOST || ending == HF_ENDING_UNKNOWN);
-}
-
-/* Reads the force-releases if one of them may explain a failure. An error
- * leaves the list empty, because the failures must be told anyway. */
-static void read_forces(struct poller *poller, const struct history_jobs *jobs,
-                        struct hf_request *forces)
-{
-    struct hf_error ignored;
-    bool is_needed = false;
-
-    *forces = (struct hf_request){.kind = HF_REQUEST_FORCE_LIST,
-                                  .is_partial = true,
-                                  .in.force.all = true};
-    for (size_t i = 0; i < jobs->count; i++)
-        is_needed |= has_lost_its_lock(&jobs->list[i].info);
-    if (is_needed && lockctl_call(poller->ctl, forces, &ignored))
-        hf_request_clear(forces);
-}
-
-/* Returns a force-release of the run's key that was approved after the run's
- * start, or NULL. It may have ended another run, but the record of a lost run
- * has no token by which to tell. */
-static const struct hf_force *find_force(const struct hf_request *forces,
-                                         const struct hf_hold_info *run)
-{
-    for (size_t i = 0; i < forces->out.forces.count; i++) {
-        const struct hf_force *force = &forces->out.forces.items[i];
-
-        if (force->approved_wall_ms > run->who.since_wall_ms &&
-            strcmp(force->hold.key, run->key) == 0)
-            return force;
-    }
-    return NULL;
-}
-
-static struct phrase describe_job(const struct hf_job_info *job,
-                                  bool has_recovered,
-                                  const struct hf_request *forces)
-{
-    const struct hf_force *force =
-        has_lost_its_lock(job) ? find_force(forces, &job->last) : NULL;
-
-    if (has_recovered)
-        return phrase_of("a run failed (%s) on %s, and a later one succeeded",
-                         job->recovery.cause.text, job->recovery.host);
-    if (force)
-        return phrase_of("%s on %s; %s and %s have forced this lock: %s",
-                         job->why, hf_holder_host(&job->last.who),
-                         force->approval.asked_by, force->approval.approved_by,
-                         force->approval.reason);
-    if (job->failures)
-        return phrase_of("%s on %s", job->why, hf_holder_host(&job->last.who));
-    return phrase_of("%s", job->why);
-}
-
-/* Counts down *outputs_left if it reads the job's output. */
-static void see_job(struct poller *poller, const struct hf_job_info *job,
-                    const struct hf_request *forces, size_t *outputs_left)
-{
-    bool has_recovered = !hf_job_is_problem(job->state);
-    struct phrase subject = phrase_of("job %s", hf_job_name(job));
-    struct phrase text = describe_job(job, has_recovered, forces);
-    struct phrase command = phrase_of(
-        "lockctl %s %s", job->failures || has_recovered ? "history" : "jobs",
-        job->last.key);
-    /* "No longer removed" would be wrong for a job that was retired. */
-    const char *state = job->state == HF_JOB_REMOVED
-                            ? "listed as removed"
-                            : hf_job_state_names[job->state];
-    const struct finding finding = {
-        .source = SOURCE_JOBS,
-        .subject = subject.text,
-        .state = has_recovered ? hf_job_state_names[HF_JOB_FAILED] : state,
-        .text = text.text,
-        .command = command.text,
-        .recovery_id = has_recovered ? job->recovery.at_ms : 0,
-        .is_unconfirmed = job->last.who.since_wall_ms <= job->recovery.at_ms &&
-                          job->next_ms &&
-                          job->next_ms < poller->now_ms + CONFIRM_MS,
-        .key = job->last.key,
-    };
-
-    /* The message would change such a key, or lockctl take it for an option. */
-    if (strchr(job->last.key, '@') || job->last.key[0] == '-')
-        command = phrase_of("lockctl jobs");
-    if (tracker_observe(poller->tracker, &finding) && *outputs_left)
-        *outputs_left -= add_output(poller, job, &finding);
-}
-
-static enum hf_err read_jobs(struct poller *poller, struct hf_error *error)
-{
-    const struct job_query query = {.states = hf_job_problems,
-                                    .recovered_since_ms =
-                                        poller->jobs_read_ms - OVERLAP_MS,
-                                    .skips_other_users = true,
-                                    .is_partial = true};
-    struct hf_jobs_out summary = {.items = NULL};
-    struct history history = {.key = ""};
-    struct hf_request forces;
-    size_t outputs_left = OUTPUTS_MAX;
-    enum hf_err err = jobs_read(poller->ctl, &query, &history, &summary, error);
-    bool has_all_clusters = !err && !poller->ctl->missing[0];
-
-    read_forces(poller, &history.jobs, &forces);
-    poller->ctl->missing[0] = '\0';
-    for (size_t i = 0; i < history.jobs.count; i++)
-        see_job(poller, &history.jobs.list[i].info, &forces, &outputs_left);
-    if (has_all_clusters)
-        poller->jobs_read_ms = poller->now_ms;
-    if (has_all_clusters && !summary.is_sealed && !summary.is_moving)
-        tracker_complete(poller->tracker, SOURCE_JOBS);
-    hf_request_clear(&forces);
-    history_clear(&history);
-    return err;
 }
 
 /* ---- what only a summary lists ------------------------------------------- */
@@ -441,18 +297,36 @@ static void see_health(struct poller *poller, const struct hf_health *health,
 
 /* ---- the poster ---------------------------------------------------------- */
 
-/*
- * Reads the log if we have just got the lock, or have long seen no grants. That
- * was an outage if nobody else has seen any either, and our arbiter has only
- * just resumed. Returns false if the log cannot be read.
- */
-static bool catch_up(struct poller *poller, uint64_t token, bool can_grant)
+/* Records that no server was seen to grant from log.served_ms to `until_ms`. */
+static void note_gap(struct poller *poller, int64_t until_ms)
 {
     struct notify_log *log = &poller->log;
+
+    if (until_ms - log->served_ms >= HF_OUTAGE_MS) {
+        log->outage_from_ms = log->served_ms;
+        log->outage_until_ms = until_ms;
+    } else {
+        poller->gap_from_ms = log->served_ms;
+        poller->gap_until_ms = until_ms;
+    }
+}
+
+/*
+ * Reads the log if we have just got the lock, or have seen no grants for a
+ * while. That was a gap in the service if nobody else has seen any either.
+ * Returns false if the log cannot be read, or another server is to post.
+ */
+static bool catch_up(struct poller *poller, uint64_t token, bool can_grant,
+                     bool has_peers)
+{
+    struct notify_log *log = &poller->log;
+    bool has_resumed =
+        can_grant && (poller->has_seen_no_grants ||
+                      poller->now_ms - log->served_ms >= HF_OUTAGE_MS);
+    bool is_new = token != poller->log_token;
     int64_t resumed_ms = 0;
 
-    if (token != poller->log_token ||
-        (can_grant && poller->now_ms - log->served_ms > OUTAGE_MS)) {
+    if (is_new || has_resumed) {
         if (!notify_log_load(poller->ctl, log, poller->tracker, &resumed_ms))
             return false;
         poller->log_token = token;
@@ -460,10 +334,24 @@ static bool catch_up(struct poller *poller, uint64_t token, bool can_grant)
     }
     if (!can_grant)
         return true;
-    if (log->served_ms && resumed_ms - log->served_ms > OUTAGE_MS) {
-        log->outage_from_ms = log->served_ms;
-        log->outage_until_ms = resumed_ms;
+    /* Only this server may have been away. A peer that has served meanwhile
+     * takes the lock, and tells of no outage. */
+    if (has_peers && log->served_ms &&
+        resumed_ms - log->served_ms >= HF_OUTAGE_MS &&
+        poller->yielded_for_ms != resumed_ms) {
+        poller->yielded_for_ms = resumed_ms;
+        poller->must_yield = true;
+        poller->log_token = 0;
+        return false;
     }
+    if (log->served_ms && resumed_ms > log->served_ms)
+        note_gap(poller, resumed_ms);
+    else if (log->served_ms && poller->has_seen_no_grants && !is_new)
+        note_gap(poller,
+                 MIN(poller->now_ms, log->served_ms + HF_OUTAGE_MS - 1));
+    if (poller->now_ms - poller->gap_until_ms > GAP_KEPT_MS)
+        poller->gap_from_ms = 0;
+    poller->has_seen_no_grants = false;
     log->served_ms = poller->now_ms;
     return true;
 }
@@ -503,7 +391,7 @@ static void poll_for_all(struct poller *poller, enum notify_holder holder,
 
     if (poller->log.outage_from_ms)
         see_outage(poller);
-    if (!read_hosts(poller, &error) && !read_jobs(poller, &error)) {
+    if (!read_hosts(poller, &error) && !job_findings_read(poller, &error)) {
         if (tracker_needs(poller->tracker, SOURCE_PAUSES))
             read_pauses_and_waivers(poller);
     } else if (holder != HOLDER_SELF) {
@@ -541,13 +429,16 @@ void poller_run(struct poller *poller, enum notify_holder holder,
     if (read_health(poller, &health, &error)) {
         see_service(poller, "arbiter", "can start no job", error.text,
                     "systemctl status holdfast-arbiter # on that server");
+        poller->has_seen_no_grants = true;
         hf_health_clear(&health);
         return;
     }
     poller->now_ms = health.now_ms;
     poller->is_moving = is_moving(&health);
     can_grant = see_grants(poller, &health);
-    if (holder == HOLDER_SELF && !catch_up(poller, token, can_grant))
+    poller->has_seen_no_grants |= !can_grant || holder == HOLDER_UNKNOWN;
+    if (holder == HOLDER_SELF &&
+        !catch_up(poller, token, can_grant, health.server_count > 1))
         holder = HOLDER_UNKNOWN;
     if (holder == HOLDER_UNKNOWN && can_grant && !poller->is_moving)
         see_service(poller, "notifier", "sees no server that tells of jobs",

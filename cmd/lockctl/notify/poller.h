@@ -24,6 +24,14 @@ struct poller {
      * jobs were last read. */
     int64_t now_ms;
     int64_t jobs_read_ms;
+    bool has_seen_no_grants; /* since log.served_ms */
+    /* A recent time without grants that is too short to be an outage, or 0. */
+    int64_t gap_from_ms;
+    int64_t gap_until_ms;
+    /* The caller must leave the lock to another server, and reset this flag. We
+     * ask that once for each return of our arbiter. */
+    bool must_yield;
+    int64_t yielded_for_ms;
     bool is_moving; /* Keys are moving between clusters. */
 };
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "base/fnv.h"
@@ -18,6 +19,7 @@ enum {
     /* The least time between two attempts to post. With the time between two
      * rounds, it stays below the 30 s in which a failure is to be told. */
     MESSAGE_GAP_MS = 22 * 1000,
+    REPEAT_GAP_MOST_MS = 15 * 60 * 1000,
     /* A check must fail for this long, so that a restart is not told. */
     CHECK_WAIT_MS = 60 * 1000,
     FLAP_MS = 3600 * 1000,
@@ -55,13 +57,23 @@ struct tracked {
 };
 
 /* What a message says about a subject, in the order of the message. */
-enum section { NEW, BRIEF, OVER, STILL_OPEN, PAUSED, NOTE, UNMENTIONED };
+enum section {
+    NEW,
+    SKIPPED,
+    BRIEF,
+    OVER,
+    STILL_OPEN,
+    PAUSED,
+    NOTE,
+    UNMENTIONED
+};
 
 static const struct {
     const char *label;
     const char *counted_as;
 } sections[UNMENTIONED] = {
     [NEW] = {"PROBLEM", "new"},
+    [SKIPPED] = {"SKIPPED", "skipped by a pause"},
     [BRIEF] = {"WAS A PROBLEM", "new but already over"},
     [OVER] = {"OVER", "over"},
     [STILL_OPEN] = {"STILL OPEN", "still open"},
@@ -186,8 +198,10 @@ static bool is_muted(const struct tracker *tracker, const struct tracked *entry)
            tracker->now_ms - entry->sent_ms < FLAP_MS;
 }
 
-static void count_problem(const struct tracker *tracker, struct tracked *entry)
+static void count_problem(struct tracker *tracker, struct tracked *entry)
 {
+    if (!entry->unsent && !is_muted(tracker, entry))
+        tracker->repeats = 0;
     if (!entry->unsent && tracker->now_ms - entry->sent_ms >= FLAP_MS)
         entry->told_count = 0;
     entry->unsent++;
@@ -239,7 +253,9 @@ static void see_recovery(struct tracker *tracker, struct tracked *entry,
     if (entry->phase == OPEN && finding->is_unconfirmed)
         return;
     /* The problem began and ended between two rounds. */
-    if (entry->phase == CLOSED && entry->recovery_id != finding->recovery_id) {
+    if (entry->phase == CLOSED && entry->recovery_id != finding->recovery_id &&
+        !(tracker->is_log_cut && finding->recovery_id <= tracker->told_ms &&
+          entry->source >= SOURCE_JOBS)) {
         count_problem(tracker, entry);
         copy_finding(tracker, entry, finding);
         entry->began_ms = tracker->now_ms;
@@ -342,6 +358,8 @@ static enum section section_of(const struct tracker *tracker,
     if (!tracker_needs(tracker, entry->source) ||
         (is_muted(tracker, entry) && !is_summary))
         return UNMENTIONED;
+    if (entry->unsent && entry->source == SOURCE_SKIPS)
+        return SKIPPED;
     if (entry->unsent)
         return entry->phase == OPEN ? NEW : BRIEF;
     if (entry->phase != OPEN)
@@ -422,19 +440,28 @@ static const char *meaning_of(const struct tracker *tracker, bool is_summary)
     return "";
 }
 
+static bool is_too_soon(const struct tracker *tracker)
+{
+    int64_t gap_ms = (int64_t)MESSAGE_GAP_MS << MIN(tracker->repeats, 10);
+
+    return tracker->attempt_ms && tracker->now_ms - tracker->attempt_ms <
+                                      MIN(gap_ms, REPEAT_GAP_MOST_MS);
+}
+
 /* Returns whether it is time to post, and if so counts that as an attempt. */
 static bool begin_attempt(struct tracker *tracker, bool has_news)
 {
     if (!has_news) {
         tracker->news_since_ms = 0;
+        tracker->repeats = 0;
         return false;
     }
     if (!tracker->news_since_ms)
         tracker->news_since_ms = tracker->now_ms;
     if (tracker->now_ms - tracker->news_since_ms < GROUP_WAIT_MS ||
-        tracker->now_ms < tracker->next_attempt_ms)
+        is_too_soon(tracker))
         return false;
-    tracker->next_attempt_ms = tracker->now_ms + MESSAGE_GAP_MS;
+    tracker->attempt_ms = tracker->now_ms;
     return true;
 }
 
@@ -476,12 +503,12 @@ void tracker_delivered(struct tracker *tracker)
         struct tracked *entry = tracker->entries[i];
         enum section section = section_of(tracker, entry, is_summary);
 
-        if (section == NEW || section == BRIEF) {
+        if (section < OVER) {
             entry->unsent = 0;
             entry->told_count++;
             entry->sent_ms = tracker->now_ms;
         }
-        if (section == NEW || section == BRIEF || section == OVER) {
+        if (section <= OVER) {
             entry->is_sent_open = section == NEW;
             entry->sent_digest = entry->digest;
             entry->sent_recovery_id = entry->recovery_id;
@@ -490,11 +517,20 @@ void tracker_delivered(struct tracker *tracker)
     if (is_summary)
         tracker->summary_day = tracker->day;
     tracker->news_since_ms = 0;
+    tracker->repeats = 0;
+}
+
+void tracker_unconfirmed(struct tracker *tracker)
+{
+    tracker->repeats++;
 }
 
 /* ---- the notification log ------------------------------------------------ */
 
-static void save_entry(const struct tracker *tracker,
+#define CUT_LINE "cut\n"
+
+/* Returns false if there is no room. */
+static bool save_entry(const struct tracker *tracker,
                        const struct tracked *entry, size_t most,
                        struct hf_buf *to)
 {
@@ -507,19 +543,28 @@ static void save_entry(const struct tracker *tracker,
                   (tracker->now_ms - entry->sent_ms) / 1000, entry->sent_digest,
                   entry->sent_recovery_id, entry->state, entry->id);
 
-    if (entry->source >= SOURCE_OUTAGE && entry->sent_ms &&
-        strchr(line.text, '\n') && to->size + strlen(line.text) < most)
-        (void)hf_buf_add_str(to, line.text);
+    if (entry->source < SOURCE_OUTAGE || !entry->sent_ms ||
+        !strchr(line.text, '\n'))
+        return true;
+    if (to->size + strlen(line.text) + strlen(CUT_LINE) >= most)
+        return false;
+    (void)hf_buf_add_str(to, line.text);
+    return true;
 }
 
 void tracker_save(const struct tracker *tracker, size_t most, struct hf_buf *to)
 {
+    bool is_whole = true;
+
     for (int is_open = 1; is_open >= 0; is_open--) {
         for (size_t i = 0; i < tracker->count; i++) {
             if (tracker->entries[i]->is_sent_open == is_open)
-                save_entry(tracker, tracker->entries[i], most, to);
+                is_whole &= save_entry(tracker, tracker->entries[i], most, to);
         }
     }
+    if (!is_whole || (tracker->is_log_cut &&
+                      tracker->now_ms - tracker->loaded_ms < LASTING_MS))
+        (void)hf_buf_add_str(to, CUT_LINE);
 }
 
 const char *tracker_read_numbers(const char *text, int64_t *to, size_t count)
@@ -545,7 +590,7 @@ static void load_entry(struct tracker *tracker, const char *line)
     const char *tab = state ? strchr(state, '\t') : NULL;
     struct tracked *entry;
 
-    if (!tab || tab[1] < '0' + SOURCE_OUTAGE || tab[1] > '0' + SOURCE_JOBS)
+    if (!tab || tab[1] < '0' + SOURCE_OUTAGE || tab[1] > '0' + SOURCE_SKIPS)
         return;
     entry = insert(tracker, tab + 1);
     if (!entry)
@@ -566,6 +611,8 @@ static void load_entry(struct tracker *tracker, const char *line)
 void tracker_load(struct tracker *tracker, const char *lines)
 {
     drop_entries(tracker, SOURCE_OUTAGE);
+    tracker->is_log_cut = strstr(lines, "\n" CUT_LINE) != NULL;
+    tracker->loaded_ms = tracker->now_ms;
     for (const char *end; (end = strchr(lines, '\n')); lines = end + 1)
         load_entry(tracker, phrase_of("%.*s", (int)(end - lines), lines).text);
 }

@@ -25,6 +25,7 @@ enum notify_source {
     SOURCE_CLUSTER, /* a check that all arbiters make alike */
     SOURCE_HOSTS,
     SOURCE_JOBS,
+    SOURCE_SKIPS, /* what a pause has skipped; always with a `recovery_id` */
     /* Only a summary lists these. */
     SOURCE_PAUSES,
     SOURCE_NOTES,
@@ -60,7 +61,14 @@ struct tracker {
     int64_t now_ms;
     int64_t previous_ms;   /* when the round before this one began */
     int64_t news_since_ms; /* 0 while there is nothing to tell */
-    int64_t next_attempt_ms;
+    int64_t attempt_ms;    /* the last attempt to post, or 0 */
+    unsigned int repeats;  /* attempts in a row that the chat may have shown */
+    /* The log lacked room for some subjects. So all that was over until then,
+     * by the clock of the `recovery_id`s, counts as told. The caller sets the
+     * time. */
+    bool is_log_cut;
+    int64_t loaded_ms;
+    int64_t told_ms;
     bool is_posting; /* In this round, we speak for all servers. */
     int summary_day; /* A summary is due unless this is `day`. */
     bool has_failed; /* Memory ran out, so a finding is lost. */
@@ -89,6 +97,9 @@ bool tracker_compose(struct tracker *tracker, const char *server,
 bool tracker_has_news(const struct tracker *tracker);
 /* Records that the message of this round has been delivered. */
 void tracker_delivered(struct tracker *tracker);
+/* Records that it has reached the chat, which has not confirmed it. The next
+ * attempt then waits twice as long as the last, unless there is more news. */
+void tracker_unconfirmed(struct tracker *tracker);
 /* Appends lines that say what the poster has delivered or held back, the open
  * problems first, until *to has almost `most` bytes. */
 void tracker_save(const struct tracker *tracker, size_t most,
