@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "cmd/lockrun/fsm/fsm.h"
+#include "tests/sim/fleet/cron_accounts.h"
 #include "tests/sim/fleet/cron_checker.h"
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/network.h"
@@ -51,8 +52,21 @@ struct process {
     int64_t job_ends_at;
 };
 
+static int64_t leaves_at(const struct host *host)
+{
+    const struct cron_host_plan *plan = &cron_plan.hosts[host - fleet.hosts];
+
+    return plan->leaves ? plan->pause.from : NEVER;
+}
+
+static const char *schedule_at(const struct cron_line *line, int64_t at)
+{
+    return at < line->edited_at ? line->schedule : line->new_schedule;
+}
+
 static void wait_until(struct process *process, int64_t limit)
 {
+    limit = MIN(limit, leaves_at(process->host));
     task_wait(MIN(limit, machine_when(process->host->machine,
                                       fsm_wake_at(&process->fsm))));
 }
@@ -91,8 +105,9 @@ static void open_store(struct process *process)
     fsm_set_transport(fsm, transport_new(process->host->machine,
                                          http_client_new(process->host)));
     if (!attempt->is_by_hand)
-        fsm_set_schedule(fsm, hf_schedule_around(attempt->line->schedule, &zone,
-                                                 fsm->job_run.started_ms));
+        fsm_set_schedule(
+            fsm, hf_schedule_around(schedule_at(attempt->line, attempt->time),
+                                    &zone, fsm->job_run.started_ms));
     attempt->asked_at = world.now;
     if (cron_owed_by(attempt) != NEVER)
         (void)task_start(fleet.bob.machine, await_made_up, attempt);
@@ -145,8 +160,16 @@ static void start_job(struct process *process)
         attempt->is_by_hand ? " by hand" : "");
     cron_check_start(attempt);
     process->job_ends_at =
-        world.now + between(&chance, MS, attempt->line->job_max);
+        world.now >= attempt->line->hangs_at
+            ? NEVER
+            : world.now + between(&chance, MS, attempt->line->job_max);
     fsm_job_started(&process->fsm);
+}
+
+static void end_job(struct process *process)
+{
+    process->attempt->job_ended_at = world.now;
+    fsm_job_ended(&process->fsm, &(struct job_end){.status = 0});
 }
 
 static void watch_job(struct process *process)
@@ -156,7 +179,7 @@ static void watch_job(struct process *process)
     else if (process->attempt->line->has_deaths && one_in(&chance, 2))
         process->attempt->has_died = true;
     else
-        fsm_job_ended(&process->fsm, &(struct job_end){.status = 0});
+        end_job(process);
 }
 
 static void stop_job(struct process *process)
@@ -190,7 +213,10 @@ static void run_attempt(void *argument)
     enum action action = ACTION_NONE;
 
     fsm_init(fsm, &options);
-    while (action != ACTION_FINISH && !attempt->has_died && !task_is_killed()) {
+    while (action != ACTION_FINISH && !task_is_killed()) {
+        attempt->has_died |= world.now >= leaves_at(process.host);
+        if (attempt->has_died)
+            break;
         fsm_set_time(fsm, machine_steady(machine), machine_wall(machine));
         action = fsm_next(fsm);
         if (performers[action])
@@ -208,7 +234,7 @@ static void run_attempt(void *argument)
     if (fsm->transport)
         fsm->transport->ops->close(fsm->transport);
     if (attempt->started_at == NEVER && !attempt->is_by_hand &&
-        sleep_until(world.now + CRON_MARGIN))
+        !attempt->has_died && sleep_until(world.now + CRON_MARGIN))
         cron_check_skip(attempt);
 }
 
@@ -240,7 +266,8 @@ static void send_list(const struct host *host)
                                   .delay_ms = line->jitter / MS};
 
         snprintf(job.key, sizeof(job.key), "%s", line->key);
-        snprintf(job.schedule, sizeof(job.schedule), "%s", line->schedule);
+        snprintf(job.schedule, sizeof(job.schedule), "%s",
+                 schedule_at(line, world.now));
         if (has_line(host, line))
             jobs[list->job_count++] = job;
     }
@@ -253,7 +280,8 @@ static void send_list(const struct host *host)
 
 static void run_sync(void *host)
 {
-    if (sleep_until(world.now + between(&chance, 5 * SECOND, 55 * SECOND)))
+    if (sleep_until(world.now + between(&chance, 5 * SECOND, 55 * SECOND)) &&
+        world.now < leaves_at(host))
         send_list(host);
 }
 
@@ -328,15 +356,17 @@ static void keep_asking(void *argument)
 static void change_freeze(const struct cron_line *line,
                           enum hf_request_kind kind)
 {
-    struct hf_request request = {.kind = kind, .in.freeze.why = "a sale"};
+    struct hf_request request = {
+        .kind = kind,
+        .in.freeze = {.why = "a sale", .delays = line->is_delaying}};
     int64_t span =
         line->is_thawed ? CRON_DURATION : line->freeze.until - world.now;
 
     snprintf(request.key, sizeof(request.key), "%s", line->key);
     request.in.freeze.until_wall_ms =
         (machine_wall(fleet.alice.machine).ns + span) / MS;
-    SAY("OPERATOR", "%s %s until %.0f s", hf_request_name(kind), line->key,
-        seconds(line->freeze.until));
+    SAY("OPERATOR", "%s %s until %.0f s%s", hf_request_name(kind), line->key,
+        seconds(line->freeze.until), line->is_delaying ? ", with delay" : "");
     (void)call(&fleet.alice, &request);
     hf_request_clear(&request);
 }
@@ -401,8 +431,12 @@ static void restart(void *argument)
         server_kill(server);
     else
         server_stop(server);
-    if (sleep_until(down.until))
-        server_start(server);
+    if (one_in(&chance, 2))
+        chat_kill_notifier(server);
+    if (!sleep_until(down.until))
+        return;
+    server_start(server);
+    chat_start_notifier(server);
 }
 
 static void set_cluster_down(struct cluster *cluster, bool is_down)
@@ -416,8 +450,23 @@ static void set_cluster_down(struct cluster *cluster, bool is_down)
     cluster_notice_change(cluster);
 }
 
+static void set_arbiters_down(bool is_down)
+{
+    SAY("FAULT", "the arbiters %s", is_down ? "are killed" : "start");
+    for (size_t i = 0; i < fleet.plan.server_count; i++) {
+        if (is_down)
+            server_kill(&fleet.servers[i]);
+        else
+            server_start(&fleet.servers[i]);
+    }
+}
+
 static void set_outage(bool is_on)
 {
+    if (cron_plan.outage_kind == ARBITERS_DOWN) {
+        set_arbiters_down(is_on);
+        return;
+    }
     if (cron_plan.outage_kind == ARBITERS_PAUSED) {
         SAY("FAULT", "the arbiters %s", is_on ? "are paused" : "go on");
         for (size_t i = 0; is_on && i < fleet.plan.server_count; i++)
@@ -445,6 +494,13 @@ static void set_clock_wrong(struct machine *machine)
     machine->wall_offset = between(&chance, -CLOCK_ERROR_MAX, CLOCK_ERROR_MAX);
 }
 
+static void settle_accounts(void *argument)
+{
+    (void)argument;
+    if (sleep_until(CRON_SUMMARY_AT + 2 * MINUTE))
+        cron_accounts_check();
+}
+
 void cron_begin(struct fault *fault)
 {
     cron_plan_draw(&fault->random);
@@ -453,6 +509,7 @@ void cron_begin(struct fault *fault)
         (struct hf_zone){.spans[0].offset = cron_plan.zone_offset, .count = 1};
     for (size_t i = 0; i < fleet.plan.host_count; i++) {
         set_clock_wrong(fleet.hosts[i].machine);
+        fleet.hosts[i].machine->is_ephemeral = cron_plan.hosts[i].leaves;
         (void)task_start(fleet.hosts[i].machine, run_cron, &fleet.hosts[i]);
         (void)task_start(fleet.alice.machine, cut_off, &fleet.hosts[i]);
     }
@@ -466,6 +523,8 @@ void cron_begin(struct fault *fault)
                          &cron_plan.lines[i]);
     }
     (void)task_start(fleet.bob.machine, keep_asking, NULL);
+    (void)task_start(fleet.bob.machine, settle_accounts, NULL);
+    chat_begin(CRON_SUMMARY_AT, cron_accounts_check_item);
     if (cron_plan.outage_kind == NO_OUTAGE ||
         !sleep_until(cron_plan.outage.from))
         return;

@@ -36,10 +36,10 @@ static struct cron_attempt *last_attempts[CRON_LINES];
 static struct sync *syncs;
 static size_t sync_count, sync_room;
 
-#define EACH_ATTEMPT(name, line)                                               \
-    for (const struct cron_attempt *name =                                     \
-             last_attempts[(line)-cron_plan.lines];                            \
-         name; name = name->earlier)
+const struct cron_attempt *cron_last_attempt(const struct cron_line *line)
+{
+    return last_attempts[line - cron_plan.lines];
+}
 
 static const char *name_of(size_t host)
 {
@@ -72,16 +72,25 @@ static bool must_notice_absence(int64_t from, int64_t until)
     return false;
 }
 
+/* The arbiters do not count a shorter time without service as an outage. */
+static bool is_outage_long(void)
+{
+    return cron_plan.outage.until - cron_plan.outage.from >=
+           MINUTE + CRON_MARGIN;
+}
+
 static bool may_notice_absence(int64_t from, int64_t until)
 {
     int64_t outage =
         MIN(until, cron_plan.outage.until) - MAX(from, cron_plan.outage.from);
 
+    if (!is_outage_long())
+        outage = 0;
     return from < until &&
            until - from - MAX(outage, 0) >= ABSENCE - CRON_MARGIN;
 }
 
-static bool may_fail_for(size_t host, int64_t from, int64_t until)
+bool cron_may_fail_for(size_t host, int64_t from, int64_t until)
 {
     return may_fail(from, until) ||
            (host < HOSTS_MAX &&
@@ -97,10 +106,10 @@ static bool may_have_forgotten(int64_t at)
 void cron_check_failure(const struct host *host, int64_t since,
                         const struct hf_error *error)
 {
-    if (!may_fail_for(host == &fleet.bob || host == &fleet.alice
-                          ? HOSTS_MAX
-                          : (size_t)(host - fleet.hosts),
-                      since, world.now))
+    if (!cron_may_fail_for(host == &fleet.bob || host == &fleet.alice
+                               ? HOSTS_MAX
+                               : (size_t)(host - fleet.hosts),
+                           since, world.now))
         verdict_fail("refused", "there is no outage, but: %s", error->text);
 }
 
@@ -119,6 +128,7 @@ struct cron_attempt *cron_attempt_new(const struct cron_line *line, size_t host)
         .begun_at = world.now,
         .asked_at = NEVER,
         .started_at = NEVER,
+        .job_ended_at = NEVER,
         .ended_at = NEVER,
         .earlier = *last};
     *last = attempt;
@@ -163,18 +173,21 @@ void cron_check_start(struct cron_attempt *attempt)
 
 /* Whether an outage may have kept the attempt's grant or release from arriving.
  */
-static bool may_be_lost(const struct cron_attempt *attempt)
+bool cron_may_be_lost(const struct cron_attempt *attempt)
 {
     return attempt->has_died ||
            (attempt->asked_at != NEVER &&
-            may_fail_for(attempt->host, attempt->asked_at,
-                         MIN(attempt->ended_at, world.now)));
+            cron_may_fail_for(attempt->host, attempt->asked_at,
+                              MIN(attempt->ended_at, world.now)));
 }
 
 static int64_t end_of_troubles(const struct cron_attempt *attempt)
 {
-    return MAX(cron_plan.outage.until,
-               cron_plan.hosts[attempt->host].cut.until);
+    const struct cron_line *line = attempt->line;
+
+    return MAX(
+        MAX(cron_plan.outage.until, line->is_delaying ? line->freeze.until : 0),
+        cron_plan.hosts[attempt->host].cut.until);
 }
 
 int64_t cron_owed_by(const struct cron_attempt *attempt)
@@ -187,9 +200,16 @@ int64_t cron_owed_by(const struct cron_attempt *attempt)
         interval_meets(cron_plan.hosts[attempt->host].cut, at + MINUTE,
                        at - CRON_MARGIN);
 
-    /* A full store refuses, and a refusal ends the wait. */
-    if (!is_out || attempt->is_by_hand || line->kind == LINE_WITHOUT_PERIOD ||
-        cron_plan.outage_kind == ETCD_FULL ||
+    /* The lease of a run that the outage has stopped may still be there. */
+    bool is_just_back =
+        cron_plan.outage.until - cron_plan.outage.from >= 2 * CRON_TTL &&
+        interval_meets(cron_plan.outage, at - CRON_TTL, at);
+    bool is_deploy =
+        line->is_delaying &&
+        interval_meets(line->freeze, at + CRON_MARGIN, at - CRON_MARGIN);
+
+    if (!(is_out || is_just_back || is_deploy) || attempt->is_by_hand ||
+        line->kind == LINE_WITHOUT_PERIOD ||
         by > attempt->time + line->every * MINUTE / 2)
         return NEVER;
     return by;
@@ -199,11 +219,16 @@ void cron_check_made_up(const struct cron_attempt *attempt)
 {
     const struct cron_line *line = attempt->line;
 
-    if (interval_meets(line->freeze, attempt->asked_at, world.now))
+    if (attempt->has_died ||
+        (!line->is_delaying &&
+         interval_meets(line->freeze, attempt->time - CRON_MARGIN, world.now)))
         return;
     EACH_ATTEMPT(other, line)
     {
-        bool has_kept_key = other->ended_at >= end_of_troubles(attempt);
+        bool has_kept_key =
+            other->ended_at >=
+            MIN(end_of_troubles(attempt), attempt->ended_at) -
+                (other->has_died ? CRON_TTL + RECOVERY : CRON_MARGIN);
 
         if (other->started_at != NEVER &&
             (other->time >= attempt->time || has_kept_key))
@@ -220,15 +245,15 @@ void cron_check_skip(const struct cron_attempt *attempt)
     int64_t from = attempt->asked_at - CRON_MARGIN;
 
     /* A lease from before an outage may outlast it. */
-    if (may_fail_for(attempt->host, from - CRON_TTL, attempt->ended_at) ||
+    if (cron_may_fail_for(attempt->host, from - CRON_TTL, attempt->ended_at) ||
         interval_meets(line->freeze, from, world.now))
         return;
     EACH_ATTEMPT(other, line)
     {
-        if ((other->started_at != NEVER || may_be_lost(other)) &&
+        if ((other->started_at != NEVER || cron_may_be_lost(other)) &&
             (other->time >= attempt->time ||
              other->ended_at >=
-                 from - (may_be_lost(other) ? CRON_TTL + RECOVERY : 0)))
+                 from - (cron_may_be_lost(other) ? CRON_TTL + RECOVERY : 0)))
             return;
     }
     verdict_fail("skipped", "%s skips %s, which has had no run for %.0f s",
@@ -273,20 +298,65 @@ static int64_t last_sync(size_t host, int64_t at, int64_t margin)
     return last;
 }
 
-/* Return since when no list has the line, or NEVER. */
+/* Return since when no list has the line, or NEVER. The list of a host that has
+ * left expires as long after its last sync as a job is removed after that. */
 static int64_t unlisted_at(const struct cron_line *line, int64_t margin)
 {
     int64_t at = 0;
 
-    for (size_t host = 0; host < line->host_count; host++)
-        at = MAX(at, first_sync(host, line->removed_at, margin));
+    for (size_t host = 0; host < line->host_count; host++) {
+        int64_t synced_at = first_sync(host, line->removed_at, margin);
+
+        if (synced_at == NEVER && cron_plan.hosts[host].leaves &&
+            world.now >= cron_plan.hosts[host].pause.from)
+            synced_at =
+                last_sync(host, world.now, -margin) +
+                (margin == SURELY && !cron_have_hosts_left(line, world.now)
+                     ? ABSENCE + REVIEW
+                     : 0);
+        at = MAX(at, synced_at);
+    }
     return at;
+}
+
+bool cron_is_edit_unsettled(const struct cron_line *line, int64_t at)
+{
+    for (size_t host = 0; at >= line->edited_at && host < line->host_count;
+         host++) {
+        if (first_sync(host, line->edited_at, SURELY) >= at - CRON_MARGIN)
+            return true;
+    }
+    return false;
+}
+
+bool cron_have_hosts_left(const struct cron_line *line, int64_t at)
+{
+    for (size_t host = 0; host < line->host_count; host++) {
+        if (!cron_plan.hosts[host].leaves ||
+            cron_plan.hosts[host].pause.from > at)
+            return false;
+    }
+    return true;
+}
+
+/* Return when the last host of the line was heard up to `at`, or NEVER if one
+ * of them is not ephemeral. */
+static int64_t ephemeral_heard_at(const struct cron_line *line, int64_t at,
+                                  int64_t margin)
+{
+    int64_t heard_at = 0;
+
+    for (size_t host = 0; host < line->host_count; host++) {
+        if (!cron_plan.hosts[host].leaves)
+            return NEVER;
+        heard_at = MAX(heard_at, last_sync(host, at, margin));
+    }
+    return heard_at;
 }
 
 /* ---- the states of jobs ---- */
 
-/* Whether no run was at work between the scheduled `time` and `at`. No
- * simulation is long enough for a running job to become overdue. */
+/* Whether no run was at work between the scheduled `time` and `at`. */
 static bool is_idle(const struct cron_line *line, int64_t time, int64_t at,
                     int64_t margin)
 {
@@ -294,13 +364,27 @@ static bool is_idle(const struct cron_line *line, int64_t time, int64_t at,
     {
         /* The service does not know when a lost run has ended. */
         bool has_ended_since = run->ended_at >= time - margin &&
-                               (margin == SURELY || !may_be_lost(run));
+                               (margin == SURELY || !cron_may_be_lost(run));
 
         if (run->started_at <= at + margin &&
             (run->time >= time || has_ended_since))
             return false;
     }
     return true;
+}
+
+/* Whether the first host may have ended a silence within the grace before `at`.
+ */
+static bool may_have_returned(int64_t at)
+{
+    for (const struct sync *sync = syncs; sync < syncs + sync_count; sync++) {
+        if (sync->host == 0 && sync->sent_at <= at &&
+            sync->ended_at >= at - GRACE - CRON_MARGIN &&
+            sync->ended_at - last_sync(0, sync->sent_at, SURELY) >=
+                ABSENCE - CRON_MARGIN)
+            return true;
+    }
+    return false;
 }
 
 static bool is_overdue(const struct cron_line *line, int64_t at, int64_t margin)
@@ -311,7 +395,17 @@ static bool is_overdue(const struct cron_line *line, int64_t at, int64_t margin)
     if (line->kind == LINE_OF_HOST)
         latest = MIN(latest,
                      last_sync(0, at, margin) - line->jitter - MINUTE - margin);
-    if (unlisted_at(line, -margin) <= at + margin ||
+    if (line->kind == LINE_OF_HOST && margin == SURELY && may_have_returned(at))
+        return false;
+    /* So is a job whose hosts may all have left. */
+    if (ephemeral_heard_at(line, at, margin) != NEVER)
+        latest = MIN(latest, ephemeral_heard_at(line, at, margin) -
+                                 line->jitter - MINUTE - margin);
+    /* A host that cannot sync keeps the old schedule in force. */
+    if (cron_is_edit_unsettled(line, at))
+        return margin == POSSIBLY;
+    if ((unlisted_at(line, -margin) <= at + margin &&
+         (margin == SURELY || line->removed_at <= at)) ||
         interval_meets(line->freeze, at - margin, at + margin))
         return false;
     /* All hosts send their first list within the first minute. */
@@ -320,6 +414,11 @@ static bool is_overdue(const struct cron_line *line, int64_t at, int64_t margin)
         bool is_frozen = interval_meets(line->freeze, time - margin,
                                         time + line->jitter + MINUTE + margin);
 
+        /* An edit ends the old schedule, and the new one counts from its
+         * listing. */
+        if (margin == SURELY && at >= line->edited_at &&
+            (time < line->edited_at || cron_is_edit_unsettled(line, time)))
+            continue;
         if (cron_last_time(line, time) == time && !is_frozen &&
             is_idle(line, time, at, margin))
             return true;
@@ -335,7 +434,12 @@ static bool may_have_failed(const struct cron_line *line, int64_t at)
 
     EACH_ATTEMPT(run, line)
     {
-        if (may_be_lost(run))
+        /* The own job of a host that has left is no problem. */
+        if (line->kind == LINE_OF_HOST && run->has_died &&
+            cron_have_hosts_left(line, run->ended_at) &&
+            !cron_may_fail_for(run->host, run->begun_at, run->ended_at))
+            continue;
+        if (cron_may_be_lost(run))
             lost_at = MAX(lost_at, run->ended_at);
         else if (run->started_at != NEVER && run->ended_at < at - CRON_MARGIN)
             succeeded_at = MAX(succeeded_at, run->started_at);
@@ -348,7 +452,7 @@ static bool may_seem_running(const struct cron_line *line, int64_t at)
 {
     EACH_ATTEMPT(run, line)
     {
-        if (may_be_lost(run) &&
+        if (cron_may_be_lost(run) &&
             run->ended_at >= at - CRON_TTL - RECOVERY - CRON_MARGIN)
             return true;
     }
@@ -392,10 +496,56 @@ static bool is_hasty(const struct cron_line *line, int64_t at)
         if (is_overdue(line, time, POSSIBLY))
             return false;
     }
-    return outage.until != 0;
+    return is_outage_long();
 }
 
-static bool has_cause(const struct cron_line *line, int problem, int64_t at)
+/* Return after how long `run` is slow. */
+static int64_t slow_after(const struct cron_attempt *run, int64_t margin)
+{
+    int64_t longest = 0;
+    bool has_success = false;
+
+    EACH_ATTEMPT(other, run->line)
+    {
+        if (other->job_ended_at > run->started_at)
+            continue;
+        /* The success of a run that may be lost may or may not be known. */
+        has_success |= margin == POSSIBLY || !cron_may_be_lost(other);
+        if (margin == SURELY || !cron_may_be_lost(other))
+            longest = MAX(longest, other->job_ended_at - other->started_at);
+    }
+    return has_success ? MAX(3 * longest, GRACE) + margin : 2 * CRON_DURATION;
+}
+
+static bool is_slow(const struct cron_line *line, int64_t at, int64_t margin)
+{
+    EACH_ATTEMPT(run, line)
+    {
+        int64_t lingers = margin == POSSIBLY && cron_may_be_lost(run)
+                              ? 2 * CRON_DURATION
+                              : -margin;
+
+        if (run->started_at <= at - slow_after(run, margin) &&
+            MIN(run->job_ended_at, run->ended_at) >= at - lingers &&
+            (margin == POSSIBLY || !cron_may_be_lost(run)))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the last list with the line may be that of a host which has left. */
+static bool may_be_orphaned(const struct cron_line *line, int64_t at)
+{
+    for (size_t host = 0; line->removed_at <= at && host < line->host_count;
+         host++) {
+        if (cron_plan.hosts[host].leaves &&
+            may_notice_absence(last_sync(host, at, SURELY), at))
+            return true;
+    }
+    return false;
+}
+
+bool cron_has_cause(const struct cron_line *line, int problem, int64_t at)
 {
     switch (problem) {
     case HF_JOB_FAILED:
@@ -403,11 +553,22 @@ static bool has_cause(const struct cron_line *line, int problem, int64_t at)
         return may_have_failed(line, at);
     case HF_JOB_OVERDUE:
         return is_overdue(line, at, POSSIBLY);
+    case HF_JOB_SLOW:
+        return is_slow(line, at, POSSIBLY);
     case HF_JOB_REMOVED:
-        return may_notice_absence(unlisted_at(line, POSSIBLY), at);
+        if (interval_meets(line->freeze, at + CRON_MARGIN, at - CRON_MARGIN))
+            return false;
+        return may_notice_absence(unlisted_at(line, POSSIBLY), at) ||
+               may_be_orphaned(line, at);
     default:
         return false;
     }
+}
+
+static bool must_be_removed(const struct cron_line *line, int64_t at)
+{
+    return must_notice_absence(unlisted_at(line, SURELY), at) &&
+           !interval_meets(line->freeze, at - CRON_MARGIN, at + CRON_MARGIN);
 }
 
 static void check_job(const struct cron_line *line,
@@ -416,7 +577,7 @@ static void check_job(const struct cron_line *line,
     const char *state = hf_job_state_names[job->state];
 
     if (hf_job_is_problem(job->state)) {
-        if (!has_cause(line, job->state, at))
+        if (!cron_has_cause(line, job->state, at))
             verdict_fail("alarm", "%s is %s at %.0f s: %s", line->key, state,
                          seconds(at), job->why);
         if (job->state == HF_JOB_OVERDUE && is_hasty(line, at))
@@ -425,7 +586,10 @@ static void check_job(const struct cron_line *line,
     } else if (must_be_overdue(line, at)) {
         verdict_fail("missed", "%s has missed a run, but is %s at %.0f s",
                      line->key, state, seconds(at));
-    } else if (must_notice_absence(unlisted_at(line, SURELY), at)) {
+    } else if (is_slow(line, at, SURELY)) {
+        verdict_fail("hang", "%s hangs, but is %s at %.0f s", line->key, state,
+                     seconds(at));
+    } else if (must_be_removed(line, at)) {
         verdict_fail("removed", "%s is in no crontab, but is %s at %.0f s",
                      line->key, state, seconds(at));
     }
@@ -442,6 +606,9 @@ void cron_check_jobs(const struct hf_jobs_out *jobs, int64_t at)
         while (j < jobs->count &&
                strcmp(jobs->items[j].last.key, line->key) != 0)
             j++;
+        if (j == jobs->count && line->kind == LINE_OF_HOST &&
+            cron_plan.hosts[0].leaves)
+            continue;
         if (j == jobs->count)
             verdict_fail("unlisted", "%s is not among the jobs", line->key);
         check_job(line, &jobs->items[j], at);
@@ -481,7 +648,11 @@ void cron_check_hosts(const struct hf_cron_hosts_out *hosts, int64_t at)
         while (i < hosts->count &&
                strcmp(hosts->items[i].host, name_of(host)) != 0)
             i++;
-        if (i < hosts->count)
+        if (cron_plan.hosts[host].leaves) {
+            if (i < hosts->count && hosts->items[i].is_silent)
+                verdict_fail("alarm", "%s has left, but is called silent",
+                             name_of(host));
+        } else if (i < hosts->count)
             check_host(host, hosts->items[i].is_silent, at);
         else if (has_lines(host, at))
             verdict_fail("unlisted", "%s is not among the hosts",

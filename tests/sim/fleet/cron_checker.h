@@ -8,13 +8,14 @@
  *   twice: two hosts run a job for one scheduled time.
  *   extra: a delayed run starts although its line has neither a period nor a
  *     key of its own, or although any run has started since its time.
- *   dropped: a time in an outage gets no run, although a host has asked for it,
- *     and the service has returned in time.
+ *   dropped: a time in or just after an outage, or in a freeze that delays,
+ * gets no run, although a host has asked for it, and that has ended in time.
  *   skipped: an attempt does not run its job, although no other run, freeze or
  *     outage explains that.
  *   refused: a request fails or a job is stopped, although there is no outage.
  *   missed: a job is no problem, although a run is missing beyond the grace.
  *     For a job of one host, that host must have been heard since.
+ *   hang: a job is no problem, although its run takes far too long.
  *   removed: a job is no problem, although no host has listed it for long.
  *   alarm: a job has a problem for which there is no cause.
  *   hasty: a job becomes overdue just after an outage.
@@ -44,14 +45,34 @@ struct cron_attempt {
     bool has_died;
     int64_t asked_at;
     int64_t started_at;
+    int64_t job_ended_at; /* NEVER if the job has died */
     int64_t ended_at;
     struct cron_attempt *earlier; /* of the same line */
 };
 
 /* Record an attempt that begins now. The checker owns it, and the caller sets
- * asked_at, ended_at and the flags. */
+ * its other times and the flags. */
 struct cron_attempt *cron_attempt_new(const struct cron_line *line,
                                       size_t host);
+/* Return the last attempt of the line, or NULL. */
+const struct cron_attempt *cron_last_attempt(const struct cron_line *line);
+#define EACH_ATTEMPT(name, line)                                               \
+    for (const struct cron_attempt *name = cron_last_attempt(line); name;      \
+         name = name->earlier)
+
+/* Return whether a request of the host may fail in this time. With HOSTS_MAX as
+ * `host`, only the service counts. */
+bool cron_may_fail_for(size_t host, int64_t from, int64_t until);
+/* Return whether an outage or its death may have hidden how the attempt ended.
+ */
+bool cron_may_be_lost(const struct cron_attempt *attempt);
+/* Return whether the job may be in the state `problem` at `at`. */
+bool cron_has_cause(const struct cron_line *line, int problem, int64_t at);
+/* Return whether all hosts of the line are ephemeral, and have left by `at`. */
+bool cron_have_hosts_left(const struct cron_line *line, int64_t at);
+/* Return whether the arbiters may still have an old schedule of the line. */
+bool cron_is_edit_unsettled(const struct cron_line *line, int64_t at);
+
 /* Report that the job starts. */
 void cron_check_start(struct cron_attempt *attempt);
 /* Report that something which began at `since` has just failed. */

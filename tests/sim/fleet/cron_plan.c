@@ -18,11 +18,27 @@ static int local_minute(int64_t at)
            DAY;
 }
 
+static int64_t last_time(int every, int phase, int64_t at)
+{
+    return (at / MINUTE - (DAY + local_minute(at) - phase) % every) * MINUTE;
+}
+
 int64_t cron_last_time(const struct cron_line *line, int64_t at)
 {
-    int minutes_ago = (DAY + local_minute(at) - line->phase) % line->every;
+    int64_t time = last_time(line->every, line->new_phase, at);
 
-    return (at / MINUTE - minutes_ago) * MINUTE;
+    return time >= line->edited_at
+               ? time
+               : last_time(line->every, line->phase, MIN(at, line->edited_at));
+}
+
+int64_t cron_next_time(const struct cron_line *line, int64_t at)
+{
+    int64_t time = (at / MINUTE + 1) * MINUTE;
+
+    while (cron_last_time(line, time) != time)
+        time += MINUTE;
+    return time;
 }
 
 bool interval_meets(struct interval interval, int64_t from, int64_t until)
@@ -55,11 +71,28 @@ static bool is_calm(int64_t at)
     return !interval_meets(cron_plan.outage, at - MINUTE, at + MINUTE);
 }
 
+/* Hosts list the new time before it comes. */
+static void draw_edit(struct hf_sim_random *random, struct cron_line *line)
+{
+    line->edited_at =
+        line->every == DAY && one_in(random, 2) ? draw_time(random) : NEVER;
+    if (line->edited_at == NEVER)
+        return;
+    line->new_phase = local_minute(line->edited_at +
+                                   between(random, 7 * MINUTE, 12 * MINUTE));
+    snprintf(line->new_schedule, sizeof(line->new_schedule), "%d %d * * *",
+             line->new_phase % 60, line->new_phase / 60);
+    world_log(DETAIL_STORY, "PLAN", "%s gets \"%s\" at %.0f s", line->key,
+              line->new_schedule, seconds(line->edited_at));
+}
+
 static void draw_line(struct hf_sim_random *random, struct cron_line *line)
 {
     static const int intervals[] = {1, 2, 5, 10, 15, 20, 30, 60, DAY, DAY};
     static const int64_t lengths[] = {50 * MS, 50 * MS, 5 * SECOND, 90 * SECOND,
                                       30 * MINUTE};
+    const struct machine *first = fleet.hosts[0].machine;
+    int number = (int)(line - cron_plan.lines);
 
     line->every = PICK(random, intervals);
     line->phase = local_minute(draw_time(random)) % line->every;
@@ -70,10 +103,13 @@ static void draw_line(struct hf_sim_random *random, struct cron_line *line)
         snprintf(line->schedule, sizeof(line->schedule), "%d-59/%d * * * *",
                  line->phase, line->every);
     line->kind = (enum cron_line_kind)choose(random, CHOICE_CRON_LINE);
-    snprintf(line->key, sizeof(line->key), "%s%s/cron/line%02d",
-             line->kind == LINE_OF_HOST ? "local/cert:" : "",
-             line->kind == LINE_OF_HOST ? fleet.hosts[0].machine->name : "shop",
-             (int)(line - cron_plan.lines));
+    if (line->kind == LINE_OF_HOST)
+        snprintf(line->key, sizeof(line->key), "local/cert:%s/%016zx/line%02d",
+                 first->name, first->index, number);
+    else
+        snprintf(line->key, sizeof(line->key), "shop/cron/line%02d", number);
+    draw_edit(random, line);
+    line->hangs_at = one_in(random, 6) ? draw_time(random) : NEVER;
     line->has_deaths = one_in(random, 5);
     /* People run by hand what an outage has just cost. */
     line->by_hand_at = one_in(random, 3)
@@ -89,7 +125,16 @@ static void draw_line(struct hf_sim_random *random, struct cron_line *line)
     if (one_in(random, 3))
         line->freeze =
             draw_interval(random, between(random, MINUTE, 20 * MINUTE));
-    if (!is_calm(line->freeze.from) || cron_plan.outage_kind == ETCD_RESTORED)
+    /* A deploy is short, and may fall on the line's time. */
+    if (one_in(random, 4)) {
+        line->freeze.from = MAX(
+            cron_next_time(line, 2 * MINUTE) - between(random, 0, MINUTE), 0);
+        line->freeze.until =
+            line->freeze.from + between(random, 20 * SECOND, 3 * MINUTE);
+    }
+    line->is_delaying = one_in(random, 2);
+    if (line->freeze.from > 25 * MINUTE || !is_calm(line->freeze.from) ||
+        cron_plan.outage_kind == ETCD_RESTORED)
         line->freeze = (struct interval){0, 0};
     line->is_thawed = one_in(random, 2) && is_calm(line->freeze.until);
     world_log(DETAIL_STORY, "PLAN",
@@ -111,9 +156,10 @@ static void draw_host(struct hf_sim_random *random, size_t index)
     if (state == CRON_PAUSED)
         host->pause =
             draw_interval(random, between(random, MINUTE, 22 * MINUTE));
-    if (state == CRON_DEAD)
+    host->leaves = state == CRON_LEAVES;
+    if (state == CRON_DEAD || host->leaves)
         host->pause = draw_interval(random, CRON_DURATION);
-    if (choose(random, CHOICE_CRON_CUT))
+    if (choose(random, CHOICE_CRON_CUT) && !host->leaves)
         host->cut = draw_interval(random, between(random, MINUTE, 20 * MINUTE));
     world_log(DETAIL_STORY, "PLAN",
               "the cron of %s is %.1f s late, and pauses from %.0f to %.0f s",
@@ -137,9 +183,12 @@ void cron_plan_draw(struct hf_sim_random *random)
         restart_at += between(random, 30 * SECOND, 3 * MINUTE);
     }
     cron_plan.outage_kind = (enum cron_outage)choose(random, CHOICE_OUTAGE);
-    if (cron_plan.outage_kind != NO_OUTAGE)
+    if (cron_plan.outage_kind != NO_OUTAGE) {
+        int64_t least = choose(random, CHOICE_OUTAGE_S) * SECOND;
+
         cron_plan.outage =
-            draw_interval(random, choose(random, CHOICE_OUTAGE_S) * SECOND);
+            draw_interval(random, between(random, least, least * 4 / 3));
+    }
     if (cron_plan.outage_kind == ETCD_RESTORED)
         cron_plan.outage.until = 2 * CRON_DURATION;
     for (size_t i = 0; i < CRON_LINES; i++)

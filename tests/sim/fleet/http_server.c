@@ -56,6 +56,7 @@ static void accept_client(struct socket *socket)
         peer->kind = HF_PEER_TLS;
         if (!connection->server->ignores_certificates)
             peer->name = socket->remote->name;
+        peer->is_ephemeral = socket->remote->is_ephemeral;
         peer->source = (unsigned int)socket->remote->index;
     }
     TAILQ_INSERT_TAIL(&connection->server->connections, connection, entry);

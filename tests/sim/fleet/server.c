@@ -150,8 +150,10 @@ static void log_line(struct arbiter_platform *platform,
 static void run_checks(struct arbiter_platform *platform,
                        struct hf_health *health)
 {
-    hf_health_add_server(health, server_of(platform)->machine->name, "", NULL,
-                         NULL);
+    (void)platform;
+    for (size_t i = 0; i < fleet.plan.server_count; i++)
+        hf_health_add_server(health, fleet.servers[i].machine->name, "", NULL,
+                             NULL);
 }
 
 static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)

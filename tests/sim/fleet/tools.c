@@ -15,6 +15,7 @@
 #include "cmd/lockctl/crontab/user_jobs.h"
 #include "cmd/lockctl/read/other_users.h"
 #include "tests/sim/fleet/http_client.h"
+#include "tests/sim/fleet/task.h"
 
 /* ---- a transport whose calls block --------------------------------------- */
 
@@ -66,14 +67,21 @@ static void close_blocking(struct hf_transport *transport)
     free(blocking);
 }
 
+static struct hf_http_client *connect_from(struct tool_place place)
+{
+    if (!place.only)
+        return http_client_new(place.host);
+    return place.only->machine == place.host->machine
+               ? http_client_local(place.only)
+               : http_client_to(place.host, place.only);
+}
+
 static struct hf_transport *open_blocking(struct tool_place place)
 {
     static const struct hf_transport_ops ops = {
         .submit = submit, .next = next, .fd = no_fd, .close = close_blocking};
     struct blocking *blocking = world_alloc(sizeof(*blocking));
-    struct hf_http_client *client = place.only
-                                        ? http_client_to(place.host, place.only)
-                                        : http_client_new(place.host);
+    struct hf_http_client *client = connect_from(place);
 
     blocking->transport =
         (struct hf_transport){.ops = &ops, .name = "the fleet"};
@@ -116,24 +124,58 @@ enum hf_err hf_arbiters_open(struct hf_sys *sys,
 
 /* ---- replacements for the rest of lockctl -------------------------------- */
 
-/*
- * The machine on which lockctl runs. The clock functions below need this
- * variable, because their `sys` argument points into struct lockctl, and so
- * cannot be cast to a struct machine.
- */
-static struct machine *lockctl_machine;
 static bool has_said_incomplete;
+
+static struct machine *machine_of(struct hf_sys *sys)
+{
+    return ((struct tool *)sys)->place.host->machine;
+}
 
 static struct hf_time read_steady(struct hf_sys *sys)
 {
-    (void)sys;
-    return machine_steady(lockctl_machine);
+    return machine_steady(machine_of(sys));
 }
 
 static struct hf_wall read_wall(struct hf_sys *sys)
 {
-    (void)sys;
-    return machine_wall(lockctl_machine);
+    return machine_wall(machine_of(sys));
+}
+
+static int read_random(struct hf_sys *sys, void *to, size_t size)
+{
+    return machine_of(sys)->sys.random(&machine_of(sys)->sys, to, size);
+}
+
+void tool_open(struct tool *tool, struct tool_place place)
+{
+    *tool = (struct tool){.ctl = {.sys = {.steady = read_steady,
+                                          .wall = read_wall,
+                                          .random = read_random},
+                                  .transport = open_blocking(place),
+                                  .out = HF_BUF_INIT(1 << 20),
+                                  .since_ms = 86400000},
+                          .place = place};
+}
+
+void tool_close(struct tool *tool)
+{
+    hf_buf_clear(&tool->ctl.out);
+    close_blocking(tool->ctl.transport);
+}
+
+void lockctl_await_http(struct lockctl *ctl, struct hf_http_client *http,
+                        struct hf_http_call *call, struct hf_time until)
+{
+    int64_t limit = machine_when(machine_of(&ctl->sys), until);
+
+    while (call->conn && world.now < limit && !task_is_killed()) {
+        task_wait(limit);
+        http->ops->run(http, read_steady(&ctl->sys));
+    }
+    if (!call->conn)
+        return;
+    http->ops->cancel(http, call);
+    (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "timed out");
 }
 
 enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
@@ -281,29 +323,27 @@ struct jobs_result tools_jobs(struct tool_place place, const char *key,
     static const struct hf_command command = {.id = LOCKCTL_JOBS};
     char operand[HF_KEY_SIZE];
     char *operands[] = {operand, NULL};
-    struct lockctl ctl = {
-        .sys = {.steady = read_steady, .wall = read_wall},
-        .options = {.is_json = true, .is_check = is_check},
-        .opts = {.command = &command, .operands = operands, .operand_count = 1},
-        .transport = open_blocking(place),
-        .out = HF_BUF_INIT(1 << 20),
-        .since_ms = 86400000};
     struct jobs_result result;
+    struct tool tool;
+    struct lockctl *ctl = &tool.ctl;
 
+    tool_open(&tool, place);
+    ctl->options =
+        (struct lockctl_options){.is_json = true, .is_check = is_check};
+    ctl->opts = (struct hf_opts){
+        .command = &command, .operands = operands, .operand_count = 1};
     snprintf(operand, sizeof(operand), "%s", key);
-    lockctl_machine = place.host->machine;
     has_said_incomplete = false;
-    result.status = lockctl_jobs(&ctl);
-    result.output = json_loadb(ctl.out.data, ctl.out.size, 0, NULL);
+    result.status = lockctl_jobs(ctl);
+    result.output = json_loadb(ctl->out.data, ctl->out.size, 0, NULL);
     result.says_incomplete = has_said_incomplete;
     world_log(DETAIL_STORY, place.host->machine->name,
               "jobs%s %s at %s: %d%s %s", is_check ? " --check" : "", key,
               place.only ? place.only->machine->name : "all", result.status,
               result.says_incomplete ? ", incomplete" : "",
-              world.detail == DETAIL_VERBOSE && ctl.out.size ? ctl.out.data
-                                                             : "");
-    hf_buf_clear(&ctl.out);
-    close_blocking(ctl.transport);
+              world.detail == DETAIL_VERBOSE && ctl->out.size ? ctl->out.data
+                                                              : "");
+    tool_close(&tool);
     return result;
 }
 

@@ -11,6 +11,7 @@
 #include <jansson.h>
 
 #include "audit/who.h"
+#include "cmd/lockctl/context/lockctl.h"
 #include "tests/sim/fleet/fleet.h"
 
 /* The host on which a tool runs, and the arbiters that it asks. */
@@ -19,6 +20,16 @@ struct tool_place {
     /* The only arbiter that the tool knows, or NULL if it knows all of them. */
     const struct server *only;
 };
+
+/* A process of lockctl. It must not move. */
+struct tool {
+    struct lockctl ctl; /* Must be the first member. */
+    struct tool_place place;
+};
+
+/* Connect the tool for the current task. On a server it uses the socket. */
+void tool_open(struct tool *tool, struct tool_place place);
+void tool_close(struct tool *tool);
 
 struct jobs_result {
     int status;

@@ -60,6 +60,7 @@ struct machine {
     /* How far the machine's wall clock is ahead of the true time. */
     int64_t wall_offset;
     struct hf_sim_random random;
+    bool is_ephemeral;    /* Its certificate says so. */
     int64_t paused_until; /* No task of this machine runs before this time. */
     /*
      * The length of a pending pause, or 0 for none. The pause begins as soon as
