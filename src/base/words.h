@@ -9,6 +9,9 @@
 #include <stdbool.h>
 #include <string.h>
 
+/* The names of the shells that read a line as sh(1) does. */
+#define HF_SHELLS "ash bash dash ksh sh zsh"
+
 /* Return whether `start` is a prefix of `text`. */
 static inline bool hf_begins_with(const char *text, const char *start)
 {
@@ -31,6 +34,12 @@ static inline int hf_word_index(const char *list, const char *separators,
         list += size + strspn(list + size, separators);
     }
     return -1;
+}
+
+/* Return whether `word` is one of `words`, which are separated by blanks. */
+static inline bool hf_is_among(const char *word, const char *words)
+{
+    return hf_word_index(words, " ", word) >= 0;
 }
 
 /* Copy `text` to *room, advance *room past it, and return the copy. */

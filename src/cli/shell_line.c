@@ -19,8 +19,7 @@
 /* The programs that run their arguments as a command. */
 #define WRAPPERS                                                               \
     "chronic command cronic env ionice nice nohup runuser sudo time timeout"
-#define SHELLS "ash bash dash ksh sh zsh"
-#define INTERPRETERS SHELLS " node perl php python python3 ruby"
+#define INTERPRETERS HF_SHELLS " node perl php python python3 ruby"
 
 enum { NESTING_MAX = 32 };
 
@@ -170,7 +169,7 @@ bool shell_command_runs(char *const *argv, const char *programs)
     do {
         if (word_is(argv[0], programs))
             return true;
-        if (word_is(argv[0], SHELLS) && argv[1] && argv[2] &&
+        if (word_is(argv[0], HF_SHELLS) && argv[1] && argv[2] &&
             strcmp(argv[1], "-c") == 0)
             return line_runs(argv[2], programs);
     } while (is_wrapped && *++argv);

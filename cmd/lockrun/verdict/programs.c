@@ -30,11 +30,6 @@ static struct text text_of(const struct shell_node *node)
     return text;
 }
 
-static bool is_among(const char *name, const char *words)
-{
-    return hf_word_index(words, " ", name) >= 0;
-}
-
 /* Whether the command has the option -LETTER, or one of `names`. */
 static bool has_option(const char *command, char letter, const char *names)
 {
@@ -72,10 +67,10 @@ struct program_traits program_traits_of(const struct shell_node *command)
     shell_line_main_program(text.bytes, traits.name, sizeof(traits.name));
     if (command->kind != SHELL_SIMPLE)
         return traits;
-    is_grep = is_among(traits.name, GREPS);
+    is_grep = hf_is_among(traits.name, GREPS);
     is_quiet = has_option(text.bytes, strcmp(traits.name, "cmp") ? 'q' : 's',
                           "--quiet --silent");
-    traits.is_filter = is_among(traits.name, FILTERS);
+    traits.is_filter = hf_is_among(traits.name, FILTERS);
     traits.is_test =
         traits.is_filter &&
         (is_quiet || (discards_output(text.bytes) &&

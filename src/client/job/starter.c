@@ -11,15 +11,9 @@
 #include "base/proc.h"
 #include "base/words.h"
 
-#define SHELLS "ash bash dash ksh sh zsh"
 #define CRONS "cron crond"
 
 enum { SHELLS_MAX = 4, ANCESTORS_MAX = 256 };
-
-static bool is_among(const char *name, const char *words)
-{
-    return hf_word_index(words, " ", name) >= 0;
-}
 
 /* `busybox crond` has the name of its program, and not that of its applet. */
 static bool is_cron(pid_t pid, const char *name)
@@ -28,7 +22,7 @@ static bool is_cron(pid_t pid, const char *name)
     ssize_t size;
 
     if (strcmp(name, "busybox") != 0)
-        return is_among(name, CRONS);
+        return hf_is_among(name, CRONS);
     snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
     size = hf_proc_read(path, words, sizeof(words));
     return size > 0 && (size_t)size > strlen(words) &&
@@ -44,7 +38,7 @@ bool hf_cron_is_parent(bool if_hidden)
 
         if (!hf_proc_status(pid, &about))
             return if_hidden;
-        if (!is_among(about.name, SHELLS))
+        if (!hf_is_among(about.name, HF_SHELLS))
             return is_cron(pid, about.name);
     }
     return false;
@@ -56,9 +50,9 @@ static bool is_shell(pid_t pid, const char *name)
     char link[32], program[PATH_MAX] = "";
 
     snprintf(link, sizeof(link), "/proc/%d/exe", (int)pid);
-    return is_among(name, SHELLS) ||
+    return hf_is_among(name, HF_SHELLS) ||
            (readlink(link, program, sizeof(program) - 1) > 0 &&
-            is_among(basename(program), SHELLS " busybox"));
+            hf_is_among(basename(program), HF_SHELLS " busybox"));
 }
 
 /* `pid` is the last of ourselves and the shells above us. The variables alone
