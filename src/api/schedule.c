@@ -9,12 +9,11 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "api/expression.h"
 #include "api/period.h"
 #include "base/fnv.h"
 #include "base/utc.h"
 #include "base/words.h"
-
-enum field { MINUTE, HOUR, DAY, MONTH, WEEKDAY, FIELDS };
 
 enum {
     MINUTES_PER_DAY = 24 * 60,
@@ -24,135 +23,30 @@ enum {
     CHANGE_MAX = HF_CRON_CATCH_UP_MS / HF_PERIOD_MINUTE
 };
 
-static const struct range {
-    unsigned first;
-    unsigned last;
-    const char *names; /* three letters for each value, from the first on */
-} ranges[FIELDS] = {
-    [MINUTE] = {0, 59, ""},
-    [HOUR] = {0, 23, ""},
-    [DAY] = {1, 31, ""},
-    [MONTH] = {1, 12, "janfebmaraprmayjunjulaugsepoctnovdec"},
-    [WEEKDAY] = {0, 7, "sunmontuewedthufrisat"},
-};
-
-struct expression {
-    uint64_t values[FIELDS]; /* one bit for each value that matches */
-    bool has_star[FIELDS];   /* The field begins with an asterisk. */
-};
-
-/* ---- parsing ------------------------------------------------------------- */
-
-/* If *text begins with `word`, move it past that word. */
-static bool accept(const char **text, const char *word)
-{
-    if (!hf_begins_with(*text, word))
-        return false;
-    *text += strlen(word);
-    return true;
-}
-
-static bool read_value(const char **text, const struct range *range,
-                       unsigned *value)
-{
-    size_t digits = strspn(*text, "0123456789");
-
-    for (unsigned i = 0; range->names[3 * i]; i++) {
-        if (strncasecmp(*text, &range->names[3 * i], 3) == 0) {
-            *value = range->first + i;
-            *text += 3;
-            return true;
-        }
-    }
-    if (!digits || digits > 6)
-        return false;
-    *value = (unsigned)strtoul(*text, NULL, 10);
-    *text += digits;
-    return *value >= range->first && *value <= range->last;
-}
-
-/* Read one item of a list: a value, or a range with an optional step. */
-static bool read_item(const char **text, const struct range *range,
-                      uint64_t *values)
-{
-    static const struct range steps = {1, 999999, ""};
-    unsigned first = range->first, last = range->last, step = 1;
-    bool is_range = accept(text, "*");
-
-    if (!is_range) {
-        if (!read_value(text, range, &first))
-            return false;
-        last = first;
-        is_range = accept(text, "-");
-        if (is_range && !read_value(text, range, &last))
-            return false;
-    }
-    if (is_range && accept(text, "/") && !read_value(text, &steps, &step))
-        return false;
-    /* As in cron, a range such as 22-2 is valid, but matches nothing. */
-    for (unsigned value = first; value <= last; value += step)
-        *values |= UINT64_C(1) << value;
-    return true;
-}
-
-static bool read_fields(const char **text, struct expression *to)
-{
-    memset(to, 0, sizeof(*to));
-    for (int field = 0; field < FIELDS; field++) {
-        if (field != MINUTE && !accept(text, " "))
-            return false;
-        to->has_star[field] = **text == '*';
-        do {
-            if (!read_item(text, &ranges[field], &to->values[field]))
-                return false;
-        } while (accept(text, ","));
-    }
-    /* Both 0 and 7 mean Sunday. */
-    to->values[WEEKDAY] =
-        (to->values[WEEKDAY] | to->values[WEEKDAY] >> 7) & 0x7f;
-    return true;
-}
-
-static bool read_expression(const char **text, struct expression *to)
-{
-    static const char *const words[][2] = {
-        {"@yearly", "0 0 1 1 *"},  {"@annually", "0 0 1 1 *"},
-        {"@monthly", "0 0 1 * *"}, {"@weekly", "0 0 * * 0"},
-        {"@daily", "0 0 * * *"},   {"@midnight", "0 0 * * *"},
-        {"@hourly", "0 * * * *"},
-    };
-
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-        const char *fields = words[i][1];
-
-        if (accept(text, words[i][0]))
-            return read_fields(&fields, to);
-    }
-    return read_fields(text, to);
-}
-
 /* ---- matching ------------------------------------------------------------ */
 
-static bool has(const struct expression *expression, enum field field,
-                int64_t value)
+static bool has(const struct hf_expression *expression,
+                enum hf_time_field field, int64_t value)
 {
     return expression->values[field] >> value & 1;
 }
 
 /* Unless one of the two fields for days begins with an asterisk, it is enough
  * that either matches. */
-static bool needs_both_days(const struct expression *expression)
+static bool needs_both_days(const struct hf_expression *expression)
 {
-    return expression->has_star[DAY] || expression->has_star[WEEKDAY];
+    return expression->has_star[HF_TIME_DAY] ||
+           expression->has_star[HF_TIME_WEEKDAY];
 }
 
 /* Return the first minute of a day that matches, from `minute` on, or -1. */
-static int64_t first_minute(const struct expression *expression, int64_t minute)
+static int64_t first_minute(const struct hf_expression *expression,
+                            int64_t minute)
 {
     while (minute < MINUTES_PER_DAY) {
-        if (!has(expression, HOUR, minute / 60))
+        if (!has(expression, HF_TIME_HOUR, minute / 60))
             minute += 60 - minute % 60;
-        else if (!has(expression, MINUTE, minute % 60))
+        else if (!has(expression, HF_TIME_MINUTE, minute % 60))
             minute++;
         else
             return minute;
@@ -162,7 +56,7 @@ static int64_t first_minute(const struct expression *expression, int64_t minute)
 
 /* People disable a line with a date such as 31 February. Seeing that at once
  * saves the longest search. */
-static bool can_match(const struct expression *expression)
+static bool can_match(const struct hf_expression *expression)
 {
     static const int lengths[] = {31, 29, 31, 30, 31, 30,
                                   31, 31, 30, 31, 30, 31};
@@ -170,29 +64,31 @@ static bool can_match(const struct expression *expression)
     uint64_t days = 0;
 
     for (int month = 1; month <= 12; month++) {
-        if (has(expression, MONTH, month))
-            days |= values[DAY] & ((UINT64_C(2) << lengths[month - 1]) - 1);
+        if (has(expression, HF_TIME_MONTH, month))
+            days |=
+                values[HF_TIME_DAY] & ((UINT64_C(2) << lengths[month - 1]) - 1);
     }
-    if (!values[MINUTE] || !values[HOUR] || !values[MONTH])
+    if (!values[HF_TIME_MINUTE] || !values[HF_TIME_HOUR] ||
+        !values[HF_TIME_MONTH])
         return false;
-    return needs_both_days(expression) ? days && values[WEEKDAY]
-                                       : days || values[WEEKDAY];
+    return needs_both_days(expression) ? days && values[HF_TIME_WEEKDAY]
+                                       : days || values[HF_TIME_WEEKDAY];
 }
 
 /* Return the first local time that matches, from `from` on. If there is none
  * before `end`, the result is `end` or later. */
-static int64_t first_local_time(const struct expression *expression,
+static int64_t first_local_time(const struct hf_expression *expression,
                                 int64_t from, int64_t end)
 {
     for (int64_t day = MAX(from, 0) / MINUTES_PER_DAY;
          day * MINUTES_PER_DAY < end; day++) {
         struct hf_civil_date date = hf_civil_date_of(day);
-        bool has_day = has(expression, DAY, date.day);
+        bool has_day = has(expression, HF_TIME_DAY, date.day);
         /* Day 0 was a Thursday. */
-        bool has_weekday = has(expression, WEEKDAY, (day + 4) % 7);
+        bool has_weekday = has(expression, HF_TIME_WEEKDAY, (day + 4) % 7);
         int64_t midnight = day * MINUTES_PER_DAY, minute = -1;
 
-        if (!has(expression, MONTH, date.month))
+        if (!has(expression, HF_TIME_MONTH, date.month))
             day += MAX(28 - date.day, 0);
         else if (needs_both_days(expression) ? has_day && has_weekday
                                              : has_day || has_weekday)
@@ -208,11 +104,11 @@ static int64_t first_local_time(const struct expression *expression,
  * fixed time goes on from the old local time: so a skipped time is made up for,
  * and a repeated one does not count again. Other lines follow the clock.
  */
-static int64_t local_start(const struct expression *expression,
+static int64_t local_start(const struct hf_expression *expression,
                            const struct hf_zone_span *span)
 {
-    bool is_fixed =
-        !expression->has_star[MINUTE] && !expression->has_star[HOUR];
+    bool is_fixed = !expression->has_star[HF_TIME_MINUTE] &&
+                    !expression->has_star[HF_TIME_HOUR];
 
     if (is_fixed && span->start &&
         llabs(span->offset - span[-1].offset) < CHANGE_MAX)
@@ -221,7 +117,7 @@ static int64_t local_start(const struct expression *expression,
 }
 
 /* Return the first time from `from` on, or `end` if there is none before it. */
-static int64_t first_time(const struct expression *expression,
+static int64_t first_time(const struct hf_expression *expression,
                           const struct hf_zone *zone, int64_t from, int64_t end)
 {
     const struct hf_zone_span *last = &zone->spans[zone->count - 1];
@@ -246,15 +142,15 @@ static int64_t first_time(const struct expression *expression,
 
 uint64_t hf_schedule_digest(const char *schedule)
 {
-    struct expression expression;
+    struct hf_expression expression;
     uint64_t sum = 0;
 
     do {
-        if (!read_expression(&schedule, &expression))
+        if (!hf_expression_read(&schedule, &expression))
             return 0;
         sum += hf_fnv(HF_FNV_START + needs_both_days(&expression),
                       expression.values, sizeof(expression.values));
-    } while (accept(&schedule, HF_SCHEDULE_SEPARATOR));
+    } while (hf_accept(&schedule, HF_SCHEDULE_SEPARATOR));
     return *schedule ? 0 : sum | 1;
 }
 
@@ -263,14 +159,14 @@ int64_t hf_schedule_next(const char *schedule, const struct hf_zone *zone,
 {
     int64_t from = after_ms / HF_PERIOD_MINUTE + 1;
     int64_t end = from + SEARCH_DAYS * MINUTES_PER_DAY, first = end;
-    struct expression expression;
+    struct hf_expression expression;
 
     do {
-        if (!read_expression(&schedule, &expression))
+        if (!hf_expression_read(&schedule, &expression))
             return HF_SCHEDULE_NEVER;
         if (can_match(&expression))
             first = first_time(&expression, zone, from, first);
-    } while (accept(&schedule, HF_SCHEDULE_SEPARATOR));
+    } while (hf_accept(&schedule, HF_SCHEDULE_SEPARATOR));
     return *schedule || first == end ? HF_SCHEDULE_NEVER
                                      : first * HF_PERIOD_MINUTE;
 }
@@ -288,4 +184,38 @@ struct hf_schedule_times hf_schedule_around(const char *schedule,
         times.next_ms = hf_schedule_next(schedule, zone, times.last_ms);
     }
     return times;
+}
+
+static bool matches_each_day(const struct hf_expression *expression)
+{
+    bool has_all_days = expression->values[HF_TIME_DAY] == 0xfffffffe;
+    bool has_all_weekdays = expression->values[HF_TIME_WEEKDAY] == 0x7f;
+
+    return expression->values[HF_TIME_MONTH] == 0x1ffe &&
+           (needs_both_days(expression) ? has_all_days && has_all_weekdays
+                                        : has_all_days || has_all_weekdays);
+}
+
+bool hf_schedule_repeats_after(const char *schedule, int64_t minutes)
+{
+    uint64_t minutes_of_hour[24] = {0};
+    struct hf_expression expression;
+
+    do {
+        if (!hf_expression_read(&schedule, &expression) ||
+            !matches_each_day(&expression))
+            return false;
+        for (int hour = 0; hour < 24; hour++) {
+            if (has(&expression, HF_TIME_HOUR, hour))
+                minutes_of_hour[hour] |= expression.values[HF_TIME_MINUTE];
+        }
+    } while (hf_accept(&schedule, HF_SCHEDULE_SEPARATOR));
+    for (int64_t at = 0; at < MINUTES_PER_DAY; at++) {
+        int64_t later = (at + llabs(minutes)) % MINUTES_PER_DAY;
+
+        if ((minutes_of_hour[at / 60] >> at % 60 & 1) !=
+            (minutes_of_hour[later / 60] >> later % 60 & 1))
+            return false;
+    }
+    return true;
 }

@@ -4,10 +4,8 @@
  * crontab(5) and, for changes of the clocks, of its cron(8). The functions are
  * pure.
  *
- * An *expression* is the five time fields of a line, separated by single
- * blanks, or a word such as @daily. A *schedule* is one or more expressions,
- * separated by HF_SCHEDULE_SEPARATOR. Times are in ms since 1970, and below
- * 2^48.
+ * A *schedule* is one or more plain expressions (api/expression.h), separated
+ * by HF_SCHEDULE_SEPARATOR. Times are in ms since 1970, and below 2^48.
  */
 #ifndef HF_API_SCHEDULE_H
 #define HF_API_SCHEDULE_H
@@ -16,7 +14,7 @@
 
 #define HF_SCHEDULE_SEPARATOR "; "
 #define HF_SCHEDULE_NEVER INT64_MAX
-/* For how long cron makes up for minutes that it has missed. */
+/* For how long, at most, a cron makes up for minutes that it has missed. */
 #define HF_CRON_CATCH_UP_MS INT64_C(10800000)
 
 enum { HF_SCHEDULE_SIZE = 400 };
@@ -41,5 +39,9 @@ struct hf_schedule_times {
 struct hf_schedule_times hf_schedule_around(const char *schedule,
                                             const struct hf_zone *zone,
                                             int64_t now_ms);
+
+/* Return whether the schedule is equal on all days, and has the same times in
+ * two zones that are so many minutes apart. */
+bool hf_schedule_repeats_after(const char *schedule, int64_t minutes);
 
 #endif

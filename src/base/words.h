@@ -18,6 +18,15 @@ static inline bool hf_begins_with(const char *text, const char *start)
     return strncmp(text, start, strlen(start)) == 0;
 }
 
+/* If *text begins with `word`, move it past that word and return true. */
+static inline bool hf_accept(const char **text, const char *word)
+{
+    if (!hf_begins_with(*text, word))
+        return false;
+    *text += strlen(word);
+    return true;
+}
+
 /*
  * Return the index of `word` in `list`, or -1 if it is not there or `list` is
  * NULL. The words of the list are separated by one or more of the characters in
