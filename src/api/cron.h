@@ -26,6 +26,7 @@ struct hf_cron_job {
     char key[HF_KEY_SIZE];
     char class_name[HF_CLASS_NAME_SIZE];
     char schedule[HF_SCHEDULE_SIZE]; /* "" if the job is not watched */
+    char zone[HF_ZONE_TEXT_SIZE]; /* of the schedule; "" for that of the list */
     int64_t delay_ms;  /* how long a run may sleep and wait before it starts */
     int64_t period_ms; /* of --once-per, or 0 */
     bool until_success;

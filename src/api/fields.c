@@ -463,6 +463,7 @@ const struct hf_field hf_cron_job_fields[] = {
     HF_FIELD(struct hf_cron_job, key, TEXT, ALWAYS),
     HF_FIELD_AS("class", struct hf_cron_job, class_name, TEXT, ALWAYS),
     HF_FIELD(struct hf_cron_job, schedule, TEXT, OPTIONAL),
+    HF_FIELD(struct hf_cron_job, zone, TEXT, OPTIONAL),
     HF_FIELD(struct hf_cron_job, delay_ms, I64, OPTIONAL),
     HF_FIELD(struct hf_cron_job, period_ms, I64, OPTIONAL),
     HF_FIELD(struct hf_cron_job, until_success, BOOL, OPTIONAL),

@@ -22,8 +22,10 @@ static bool is_held;
 
 static void list_job(const char *schedule)
 {
-    line = (struct hf_crontab_entry){
-        .list = &list, .key = "shop/prod/job", .schedule = schedule};
+    line = (struct hf_crontab_entry){.list = &list,
+                                     .zone = &list.zone,
+                                     .key = "shop/prod/job",
+                                     .schedule = schedule};
     job = (struct hf_job){.version = 1, .listed_ms = MIDNIGHT - 1};
     is_held = false;
 }

@@ -45,6 +45,8 @@ const char *hf_cron_list_mistake(const struct hf_cron_list *list)
             return "a job has no valid key";
         if (job->schedule[0] && !hf_schedule_digest(job->schedule))
             return "a schedule is not valid";
+        if (job->zone[0] && !hf_zone_parse(job->zone, &zone))
+            return "the zone of a job is not valid";
         if ((uint64_t)(job->delay_ms | job->since_ms | job->command_since_ms) >>
                 48 ||
             (job->period_ms && !hf_period_is_valid(job->period_ms)))
@@ -228,9 +230,19 @@ static void remove_crontab(struct hf_cron_index *index, const char *path)
             (index->count - at) * sizeof(*index->crontabs));
 }
 
+static size_t count_zones(const struct hf_cron_list *list)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->job_count; i++)
+        count += list->jobs[i].zone[0] != '\0';
+    return count;
+}
+
 static size_t size_of_crontab(const struct hf_cron_list *list)
 {
-    size_t size = sizeof(struct hf_crontab);
+    size_t size =
+        sizeof(struct hf_crontab) + count_zones(list) * sizeof(struct hf_zone);
 
     for (size_t i = 0; i < list->job_count; i++)
         size += sizeof(struct hf_crontab_entry) + strlen(list->jobs[i].key) +
@@ -242,7 +254,8 @@ static size_t size_of_crontab(const struct hf_cron_list *list)
 static bool add_lines(struct hf_cron_index *index, struct hf_crontab *crontab,
                       const struct hf_cron_list *list)
 {
-    char *room = (char *)&crontab->lines[list->job_count];
+    struct hf_zone *zones = (void *)&crontab->lines[list->job_count];
+    char *room = (char *)&zones[count_zones(list)];
 
     for (size_t i = 0; i < list->job_count; i++) {
         const struct hf_cron_job *job = &list->jobs[i];
@@ -262,6 +275,9 @@ static bool add_lines(struct hf_cron_index *index, struct hf_crontab *crontab,
             .until_success = job->until_success,
             .has_interval = job->has_interval,
         };
+        line->zone = job->zone[0] && hf_zone_parse(job->zone, zones)
+                         ? zones++
+                         : &crontab->zone;
         line->key = hf_pack_text(&room, job->key);
         line->schedule = hf_pack_text(&room, job->schedule);
         if (!link_line(index, line, false))

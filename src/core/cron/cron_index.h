@@ -37,7 +37,8 @@ struct hf_crontab_entry {
     const struct hf_crontab *list;
     const char *key;
     const char *schedule;
-    uint64_t digest; /* see hf_cron_job_digest */
+    const struct hf_zone *zone; /* of the schedule; periods have the list's */
+    uint64_t digest;            /* see hf_cron_job_digest */
     /* These are as in struct hf_cron_job. */
     int64_t delay_ms;
     int64_t period_ms;
@@ -53,7 +54,7 @@ struct hf_crontab_entry {
     int64_t cached_next_ms;
 };
 
-/* One list. The strings of its lines are in the same allocation. */
+/* One list. The strings and zones of its lines are in the same allocation. */
 struct hf_crontab {
     char path[HF_CRON_PATH_SIZE];
     struct hf_cron_record record; /* without its jobs */
@@ -81,7 +82,7 @@ static inline bool hf_cron_line_is_silent(const struct hf_crontab_entry *line)
 static inline int64_t hf_cron_line_offset(const struct hf_crontab_entry *line,
                                           int64_t now_ms)
 {
-    return hf_zone_span_at(&line->list->zone, now_ms)->offset;
+    return hf_zone_span_at(line->zone, now_ms)->offset;
 }
 
 /* An index of zeros is empty. */

@@ -103,7 +103,7 @@ static bool is_equal(const struct hf_op *op,
 {
     return line->digest == digest &&
            line->since_ms <= now_ms(op) + HF_CLOCK_TOLERANCE_MS &&
-           hf_zone_span_at(&line->list->zone, now_ms(op))->offset == offset;
+           hf_zone_span_at(line->zone, now_ms(op))->offset == offset;
 }
 
 /* Return since when any host has listed the job like this. So an alarm outlasts
@@ -133,14 +133,13 @@ static int64_t listed_since(const struct hf_op *op,
 /* Set since_ms in each job, and the problem if one of them is refused. */
 static void check_jobs(const struct hf_op *op, struct hf_cron_list *list)
 {
-    struct hf_zone zone;
-    int64_t offset;
-
-    (void)hf_zone_parse(list->zone, &zone);
-    offset = hf_zone_span_at(&zone, now_ms(op))->offset;
     for (size_t i = 0; i < list->job_count; i++) {
         struct hf_cron_job *job = &list->jobs[i];
+        struct hf_zone zone;
+        int64_t offset;
 
+        (void)hf_zone_parse(job->zone[0] ? job->zone : list->zone, &zone);
+        offset = hf_zone_span_at(&zone, now_ms(op))->offset;
         job->since_ms = 0;
         if (hf_access_may_lock(op, job->class_name, job->key))
             job->since_ms = listed_since(op, job, offset);

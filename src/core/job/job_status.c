@@ -85,6 +85,20 @@ bool hf_job_is_healthy_service(const struct hf_job_facts *facts, int64_t now_ms)
 
 /* ---- schedules ----------------------------------------------------------- */
 
+/* Whether two lines with one digest have the same times and periods. */
+static bool has_same_times(const struct hf_crontab_entry *a,
+                           const struct hf_crontab_entry *b, int64_t now_ms)
+{
+    int64_t apart =
+        hf_cron_line_offset(a, now_ms) - hf_cron_line_offset(b, now_ms);
+    int64_t hosts_apart = hf_zone_span_at(&a->list->zone, now_ms)->offset -
+                          hf_zone_span_at(&b->list->zone, now_ms)->offset;
+
+    if (a->period_ms && hosts_apart * HF_PERIOD_MINUTE % a->period_ms)
+        return false;
+    return !apart || hf_schedule_repeats_after(a->schedule, apart);
+}
+
 /* A silent host counts only if no other has the line. The oldest line comes
  * first, so that a host cannot end an alarm by listing something new. */
 static bool precedes(const struct hf_crontab_entry *a,
@@ -127,8 +141,7 @@ static void choose_lines(const struct hf_job_situation *situation,
     status->line = hf_job_chosen_line(situation->lines);
     for (one = situation->lines; one; one = one->next) {
         bool agrees = one->digest == status->line->digest &&
-                      hf_cron_line_offset(one, situation->now_ms) ==
-                          hf_cron_line_offset(status->line, situation->now_ms);
+                      has_same_times(one, status->line, situation->now_ms);
 
         if (!agrees && !hf_cron_line_is_silent(one) &&
             precedes(one, status->rival))
@@ -210,7 +223,7 @@ int64_t hf_job_due_after(const struct hf_job_facts *facts,
     if (line->cached_after_ms != after_ms) {
         line->cached_after_ms = after_ms;
         line->cached_next_ms =
-            hf_schedule_next(line->schedule, &line->list->zone, after_ms);
+            hf_schedule_next(line->schedule, line->zone, after_ms);
     }
     return line->cached_next_ms;
 }
@@ -265,7 +278,7 @@ static int64_t next_run(const struct hf_job_situation *situation,
         if (!freeze)
             break;
         note_skip(status, freeze, next_ms, situation->now_ms);
-        next_ms = hf_schedule_next(line->schedule, &line->list->zone,
+        next_ms = hf_schedule_next(line->schedule, line->zone,
                                    MAX(freeze->until_wall_ms - 1, next_ms));
         status->cost += SEARCH_COST;
     }

@@ -30,11 +30,11 @@ static void add_miss(struct hf_misses *misses, int64_t now_ms)
 static int64_t time_after(const struct hf_crontab_entry *line,
                           int64_t missed_ms)
 {
-    const struct hf_zone *zone = &line->list->zone;
-
     if (line->period_ms)
-        missed_ms = hf_zone_period_end(zone, line->period_ms, missed_ms) - 1;
-    return hf_schedule_next(line->schedule, zone, missed_ms);
+        missed_ms =
+            hf_zone_period_end(&line->list->zone, line->period_ms, missed_ms) -
+            1;
+    return hf_schedule_next(line->schedule, line->zone, missed_ms);
 }
 
 /* Return up to when all scheduled times have had a run or were counted. */
