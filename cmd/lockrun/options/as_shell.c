@@ -36,6 +36,24 @@ static enum hf_err restore_environment(const char *called_as,
     return HF_ERR_OK;
 }
 
+/* Chef puts a backslash before each = and blank of a variable, which cron
+ * keeps. That makes one word of all options, with a backslash right after the
+ * name of the first. */
+static enum hf_err split_options(const char *options, struct shell_words *words,
+                                 struct hf_error *error)
+{
+    struct shell_words escaped;
+    enum hf_err err = shell_words_split(words, options, strlen(options), error);
+
+    if (err || words->count != 1 || options[strcspn(options, "=\\")] != '\\')
+        return err;
+    escaped = *words;
+    err = shell_words_split(words, escaped.words[0], strlen(escaped.words[0]),
+                            error);
+    shell_words_clear(&escaped);
+    return err;
+}
+
 enum hf_err as_shell_parse(const char *options, const char *line,
                            struct shell_call *call, struct hf_error *error)
 {
@@ -44,7 +62,7 @@ enum hf_err as_shell_parse(const char *options, const char *line,
     struct hf_opts opts;
     int count = 0;
 
-    if (shell_words_split(words, options, strlen(options), error))
+    if (split_options(options, words, error))
         return hf_error_wrap(error, "LOCKRUN_OPTIONS");
     /* BusyBox's crond obeys SHELL, but drops other variables. A line that is
      * meant for one host of a fleet would then run on all of them. */
@@ -55,7 +73,7 @@ enum hf_err as_shell_parse(const char *options, const char *line,
             "run; set it to --class=batch --namespace=NAME (one run for all "
             "hosts) or "
             "--class=default (one on each host); with BusyBox's crond, write "
-            "lockrun OPTIONS -c 'LINE' instead");
+            "lockrun --class=CLASS --key=KEY -c 'LINE' instead");
     if (job_name_read(line, name, error))
         return error->code;
     call->argv[count++] = (char *)(uintptr_t) "lockrun";
