@@ -61,12 +61,28 @@ set_offset() { echo "+$1" >"$D/offset.new" && mv "$D/offset.new" "$D/offset"; }
 has_polled() { curl -s --unix-socket "$socket" http://localhost/metrics | grep '^holdfast_jobs{' >/dev/null; }
 
 # at HOST COMMAND...: run COMMAND as root on HOST. If there is a folder "dev", that is its /dev.
+# If HOST has a folder "sbin", that is its /usr/sbin, and it has its own /run.
 # /dev/shm must not be on a disk: libfaketime keeps its start time beyond the end of a file there.
 # Writing that page to the disk would clear it, and the clock would jump by decades.
 at() {
     on "$1" unshare --mount --uts sh -ec 'hostname "$0"; mount --bind "$0/var" /var
         [ ! -d dev ] || { mount --rbind /dev all-devices; mount --bind dev /dev; }
+        [ ! -d "$0/sbin" ] || { mount --bind "$0/sbin" /usr/sbin; mount --bind "$0/var/run" /run; }
         mount -t tmpfs tmpfs /dev/shm; mount --bind "$0/etc" /etc; exec "$@"' "$1" "${clock[@]}" "${@:2}"
+}
+
+# uses_cronie HOST...: without a crond, lockctl takes a host that is not Debian to have cronie.
+uses_cronie() { rm "${@/%//etc/debian_version}"; }
+
+# installs_cron HOST debian|cronie|busybox: the host gets that program, which does not run yet.
+installs_cron() {
+    local built
+    mkdir -p "$1/sbin" "$1/var/run"
+    case $2 in
+    debian) cp /usr/sbin/cron "$1/sbin/cron" ;;
+    cronie) built=$("$HF_SRC/tests/peers/crons/build" --where) && cp "$built/crond" "$1/sbin/crond" ;;
+    busybox) busybox --list | grep -x crond && ln -s "$(type -P busybox)" "$1/sbin/crond" ;;
+    esac || skip "needs the cron of $2"
 }
 
 # operator ARGUMENT...: run lockctl on the arbiter's socket.

@@ -218,8 +218,9 @@ teardown() { arbiter_teardown; }
     file no-user '0 3 * * * /bin/true now # job: no-user'
     file bad-hour '0 24 * * * root true # job: hour' '0 3 * * * root true # job: bad-hour'
     syncs web1
-    exits 1 'web1: 6 problems, such as /etc/cron.d/no-user:3: its user does not exist' operator jobs --check
+    exits 1 'web1: 6 problems, such as /etc/cron.d/bad-hour:3: cron ignores this file' operator jobs --check
     run at web1 lockctl doctor
+    grep '/no-user:3: its user does not exist' <<<"$output"
     for name in no-newline shop.cron writable no-user bad-hour; do grep "/$name:3: " <<<"$output"; done
     it_is 1 03:10
     for name in no-newline dot writable bad-hour; do state_is $name overdue; done
@@ -242,7 +243,7 @@ teardown() { arbiter_teardown; }
 }
 
 @test "what is not understood is not watched, and doctor says so" {
-    OPTIONS="$FLEET --once-per=day" has_crontab web1 CRON_TZ=Asia/Tokyo '0 3 * * * root true # job: zoned'
+    OPTIONS='--class=default --slots=2' has_crontab web1 '0 3 * * * root true # job: slots'
     printf '0 3 * * * root %s\n' 'test -e x && lockrun --class=batch --once-per=day -- true' 'lockrun --key=$A -- true' \
         'lockrun --store=/x.db -- true' 'lockrun -- echo $(touch evaluated)' >web1/etc/cron.d/plain
     syncs web1
@@ -269,7 +270,7 @@ teardown() { arbiter_teardown; }
 
 @test "a line that lockrun would refuse is a problem of its host, and nothing of it leaves the host" {
     fires web1 "$line"
-    for options in "$FLEET --max-runn=secret" --class=$CLASS '--class=secret' "$FLEET --ttl=1d" ''; do
+    for options in "$FLEET --max-runn=secret" --class=$CLASS '--class=secret' "$FLEET --ttl=1d" '""'; do
         OPTIONS=$options has_crontab web1 '0 3 * * * root dump -psecret # job: dump'
         exits 1 'web1: /etc/cron.d/app:3: lockrun refuses this line' operator jobs --check
     done

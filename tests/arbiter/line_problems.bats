@@ -16,7 +16,6 @@ teardown() { arbiter_teardown; }
 plain() { printf '%s\n' "$@" >web1/etc/cron.d/app && syncs web1; }
 has_problem() { exits 1 "$1" operator jobs --check; }
 has_no_problem() { exits 0 '' operator jobs --check; }
-uses_cronie() { rm web{1,2}/etc/debian_version; }
 
 @test "a file or pipe that a skipped host would empty is a problem, but a log is none" {
     for rest in '>/srv/report' '| gzip >/srv/r.gz' '2>&1 | ./upload' '| tee /srv/report' '2>err >out'; do
@@ -73,7 +72,7 @@ uses_cronie() { rm web{1,2}/etc/debian_version; }
 }
 
 @test "a line that cronie starts at random runs once, and is watched" {
-    uses_cronie
+    uses_cronie web1 web2
     for host in web1 web2; do
         has_crontab $host '0~20 4 * * * root echo tilde >>ran # job: tilde' RANDOM_DELAY=30 \
             '0 4 * * * root echo delayed >>ran # job: delayed'
@@ -104,7 +103,7 @@ uses_cronie() { rm web{1,2}/etc/debian_version; }
 }
 
 @test "a delay that can reach the next time refuses the line" {
-    uses_cronie
+    uses_cronie web1 web2
     has_crontab web1 RANDOM_DELAY=6 '*/5 * * * * root echo often >>ran # job: often'
     exits 78 'shorten the delay' fires web1 'echo often >>ran # job: often'
     has_problem 'lockrun refuses this line'

@@ -124,11 +124,19 @@ END
     [[ $output != *'line '[36]* && $output == *'job: update-index'*'job: compact'* ]]
 }
 
-@test "N05: what holds for every crontab is always said, and so are a zone and a time that never comes" {
+@test "N05: what holds for every crontab is always said, and so is a time that never comes" {
     printf '%s\n' '0 0 30 2 * never' '0 0 29 2 * seldom' CRON_TZ=Asia/Tokyo '0 3 * * * zoned' | convert
-    for text in 'run on only one host' 'if a program writes this crontab' 'line 1: its schedule never comes' \
-        'line 4: the line is not watched, and may run twice, because CRON_TZ'; do grep -F "$text" warnings; done
-    [ "$(grep -c 'line 2' warnings)" = 0 ]
+    for text in 'run on only one host' 'if a program writes this crontab' 'line 1: its schedule never comes'; do
+        grep -F "$text" warnings
+    done
+    [ "$(grep -c 'line [24]' warnings)" = 0 ]
+}
+
+@test "cronie's -n stays in the line, and is no part of its name" {
+    for line in '0 3 * * * root -n /srv/backup.sh' '0 3 * * * -n /usr/bin/backup'; do
+        convert <<<"$line"
+        grep -xF "$line # job: backup" new
+    done
 }
 
 @test "a byte order mark and carriage returns change nothing in the result" {

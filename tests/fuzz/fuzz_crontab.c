@@ -82,15 +82,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *zone_text = fuzz_line(&input);
     struct crontab crontab = {.text = fuzz_text(&input, SIZE_MAX),
                               .user = "app",
-                              .is_debian = size % 2};
-    const struct cron_host host = {&crontab, &account};
+                              .daemon.kind =
+                                  &hf_cron_kinds[size % HF_CRON_KINDS]};
+    const struct cron_host host = {&crontab, &account, crontab.daemon};
     static const struct hf_transport_ops ops = {
         .submit = describe, .next = answer, .fd = no_fd};
     struct hf_transport store = {.ops = &ops};
     struct hf_sys sys;
     struct user_jobs jobs = {
         .uid = account.uid, .sys = &sys, .transport = &store};
-    struct user_jobs without_store = {.uid = account.uid};
+    struct user_jobs without_store = {.uid = account.uid, .sys = &sys};
     struct hf_error error;
     struct hf_zone zone;
 

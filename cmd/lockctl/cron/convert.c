@@ -45,8 +45,8 @@ static bool parse(struct conversion *conversion, const char *user)
     struct crontab *crontab = &conversion->crontab;
 
     crontab_clear(crontab);
-    *crontab =
-        (struct crontab){.text = strdup(conversion->text), .is_debian = true};
+    *crontab = (struct crontab){.text = strdup(conversion->text),
+                                .daemon.kind = &hf_cron_kinds[HF_CRON_CRONIE]};
     snprintf(crontab->user, sizeof(crontab->user), "%s", user);
     return crontab->text && crontab_parse(crontab);
 }
@@ -66,7 +66,8 @@ static bool names_users(const struct crontab *crontab)
             continue;
         if (strpbrk(line->user, "/=[(") ||
             shell_is_generic_program(line->user) || !shell_scan_next(&scan) ||
-            *scan.text == '-')
+            *scan.text == '-' || *line->user == '-' ||
+            (line->has_flag && !account_find(line->user, &account)))
             return false;
         has_user = has_user || shell_scan_is(&scan, "[ cd lockrun test") ||
                    memmem(scan.text, scan.size, "bin/", strlen("bin/")) ||

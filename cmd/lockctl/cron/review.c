@@ -42,7 +42,8 @@ static void review_line(struct review *review, const struct crontab_line *line)
 bool review_conversion(const struct crontab *original, const char *converted)
 {
     /* Any cron may get it, so ~ and RANDOM_DELAY count. */
-    struct crontab crontab = {.text = strdup(converted), .is_debian = false};
+    struct crontab crontab = {.text = strdup(converted),
+                              .daemon.kind = &hf_cron_kinds[HF_CRON_CRONIE]};
     const struct crontab_line *before = original->lines;
     struct review review = {.number = 0};
     bool is_parsed;

@@ -43,7 +43,7 @@ enum {
     /* The room for jobs in the record of a list, and what a job needs there
        besides its texts. */
     LIST_BYTES = HF_STORE_VALUE_BYTES_MAX - 2500,
-    JOB_BYTES = 270,
+    JOB_BYTES = 280,
     /* A user can stop or block the process that runs with that user's rights.
      */
     USER_LIMIT_S = 15
@@ -146,7 +146,7 @@ static bool fill_list(const struct user_jobs *jobs, struct hf_cron_list *list)
             list->part)
             continue;
         bytes += JOB_BYTES + strlen(job->key) + strlen(job->class_name) +
-                 strlen(job->schedule);
+                 strlen(job->schedule) + strlen(job->zone);
         if (bytes > LIST_BYTES || list->job_count == HF_CRON_LIST_JOBS_MAX)
             return false;
         list->jobs[list->job_count++] = *job;

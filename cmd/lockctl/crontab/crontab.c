@@ -6,10 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/schedule.h"
 #include "base/array.h"
 #include "base/fnv.h"
 #include "base/words.h"
+#include "cli/shell_line.h"
+#include "cmd/lockctl/crontab/variable.h"
 
 #define BLANKS " \t"
 enum { TIME_FIELDS = 5 };
@@ -24,24 +25,6 @@ static char *take_field(char **rest)
     *rest = end + strspn(end, BLANKS);
     *end = '\0';
     return field;
-}
-
-/* Removes the blanks around a variable's value, and then a pair of quotes. */
-static char *trim_value(char *value, bool is_debian)
-{
-    size_t size;
-
-    value += strspn(value, BLANKS);
-    size = strlen(value);
-    while (size && strchr(BLANKS, value[size - 1]))
-        value[--size] = '\0';
-    if (size < 2 || !strchr("'\"", *value) || value[size - 1] != *value)
-        return value;
-    value[--size] = '\0';
-    /* Debian's cron also removes the blanks before the last quote. */
-    while (is_debian && strchr(BLANKS, value[size - 1]))
-        value[--size] = '\0';
-    return value + 1;
 }
 
 static void apply_variable(struct crontab_settings *settings, const char *name,
@@ -80,22 +63,27 @@ static void apply_variable(struct crontab_settings *settings, const char *name,
         settings->replaced_shell = value;
 }
 
-/* Applies `text` to `line` if it sets a variable. Returns false if it does not.
- */
-static bool read_variable(char *text, struct crontab_line *line)
+static bool is_for_lockrun(const struct crontab_line *line)
 {
-    char *end = text + strcspn(text, BLANKS "=");
-    char *sign = end + strspn(end, BLANKS);
+    return hf_begins_with(line->variable, "LOCKRUN_") ||
+           (strcmp(line->variable, "SHELL") == 0 &&
+            strstr(line->value, "lockrun"));
+}
 
-    if (*sign != '=')
-        return false;
-    *end = '\0';
-    line->variable = text;
-    line->value = trim_value(sign + 1, line->crontab->is_debian);
-    line->end =
-        (size_t)(line->value - line->crontab->text) + strlen(line->value);
-    apply_variable(&line->settings, line->variable, line->value);
-    return true;
+/* If a flaw spoils the whole file, the variable counts as it was meant. So the
+ * jobs of that file are still expected. */
+static void take_variable(struct crontab *crontab, struct crontab_line *line)
+{
+    line->end = (size_t)(line->value - crontab->text) + strlen(line->value);
+    if (!line->flaw || crontab->daemon.kind->is_all_or_nothing) {
+        apply_variable(&line->settings, line->variable, line->value);
+        return;
+    }
+    line->settings.has_lost_lockrun |= is_for_lockrun(line);
+    if (!crontab->why_dropped[0] &&
+        (is_for_lockrun(line) || hf_begins_with(line->variable, "HOLDFAST_")))
+        snprintf(crontab->why_dropped, sizeof(crontab->why_dropped),
+                 "line %u %s", line->number, line->flaw);
 }
 
 /* Takes the time fields, and joins them in place with single blanks. */
@@ -114,15 +102,17 @@ static const char *take_schedule(char **rest)
 }
 
 /* Cuts off what cron sends to the command's standard input, and replaces each
- * \% by %. Debian's cron also makes one backslash of two. */
-static void read_command(char *text, struct crontab_line *line)
+ * \% by %. */
+static void split_command(char *text, struct crontab_line *line)
 {
     char *to = text;
 
     line->command = text;
     while (*text && *text != '%') {
         if (text[0] == '\\' &&
-            (text[1] == '%' || (text[1] == '\\' && line->crontab->is_debian)))
+            (text[1] == '%' ||
+             (text[1] == '\\' &&
+              line->crontab->daemon.kind->halves_backslashes)))
             text++;
         else if (text[0] == '\\' && text[1])
             *to++ = *text++;
@@ -133,27 +123,106 @@ static void read_command(char *text, struct crontab_line *line)
     *to = '\0';
 }
 
-/* Debian's cron skips some characters that mean something to other crons. */
-bool crontab_has_bad_schedule(const struct crontab_line *line)
+/* BusyBox takes the command after a word such as @daily as it is. */
+static void cut_at_comment(char *text, struct crontab_line *line)
 {
-    return line->command && !crontab_is_at_reboot(line) &&
-           !hf_schedule_digest(line->schedule) &&
-           !strpbrk(line->schedule, "~#.;?");
+    char *end = text + strcspn(text, "#");
+
+    line->command = text;
+    line->input = "";
+    if (end == text)
+        line->flaw = "has no command";
+    if (*line->schedule == '@')
+        return;
+    line->is_cut = *end && end != shell_line_comment(text);
+    while (end > text && strchr(BLANKS, end[-1]))
+        end--;
+    *end = '\0';
 }
 
-/* One bad line makes Debian's cron ignore the whole file. */
-static void check_for_debian(struct crontab *crontab,
-                             const struct crontab_line *line, bool has_newline)
+/* Returns the command after cronie's -n. */
+static char *take_flag(char *text, struct crontab_line *line)
 {
-    const char *fault = NULL;
+    line->has_flag =
+        hf_begins_with(text, "-n ") || hf_begins_with(text, "-n\t");
+    if (line->has_flag)
+        (void)take_field(&text);
+    if (*text == '-')
+        line->flaw = "has an option that cron does not know";
+    else if (!*text)
+        line->flaw = "has no command";
+    return text;
+}
 
-    if (!has_newline)
-        fault = "does not end with a newline";
-    else if (crontab_has_bad_schedule(line))
-        fault = "has no valid schedule";
-    if (fault && !crontab->why_ignored[0])
-        snprintf(crontab->why_ignored, sizeof(crontab->why_ignored),
-                 "line %u %s", line->number, fault);
+static void read_job(char *text, struct crontab_line *line)
+{
+    const struct hf_cron_kind *kind = line->crontab->daemon.kind;
+    const char *owner = line->crontab->user;
+    const char *end = text + strlen(text);
+    const char *counted; /* where the command begins for cron's limit */
+
+    /* This keeps the line out of the log, which only root may ask for. */
+    if (kind->has_flags && (!*owner || strcmp(owner, "root") == 0))
+        text += *text == '-';
+    line->schedule = take_schedule(&text);
+    if (*text == '*' && !kind->has_config_syntax)
+        line->flaw = "has more than five time fields";
+    line->user = *owner ? owner : take_field(&text);
+    counted = *owner ? text : line->user + strlen(line->user) + 1;
+    if (counted > end)
+        line->flaw = "has no command";
+    else if (kind->command_bytes_max && end - counted > kind->command_bytes_max)
+        line->flaw = "has too long a command";
+    if (kind->has_flags)
+        text = take_flag(text, line);
+    if (kind->has_config_syntax)
+        cut_at_comment(text, line);
+    else
+        split_command(text, line);
+    if (!crontab_times_of(line).is_valid)
+        line->flaw = "has no valid schedule";
+}
+
+/* Ends the line at *rest with a NUL, and returns it. Moves *rest to the next,
+ * or to NULL, and adds the lines that it has passed to *number. */
+static char *take_line(const struct hf_cron_kind *kind, char **rest,
+                       unsigned *number)
+{
+    char *text = strsep(rest, "\n");
+    char *end = text + strlen(text);
+
+    ++*number;
+    while (kind->has_config_syntax && end > text && end[-1] == '\\') {
+        const char *more = *rest ? strsep(rest, "\n") : "";
+        size_t size = strlen(more);
+
+        memmove(--end, more, size + 1);
+        end += size;
+        ++*number;
+    }
+    return text;
+}
+
+static void read_line(struct crontab *crontab, char *text, bool has_newline,
+                      struct crontab_line *line)
+{
+    const struct hf_cron_kind *kind = crontab->daemon.kind;
+    struct variable variable = variable_read(kind, text);
+
+    line->variable = variable.name;
+    line->value = variable.value;
+    line->flaw = variable.flaw;
+    if (line->variable)
+        take_variable(crontab, line);
+    else
+        read_job(text, line);
+    if (!has_newline && !kind->has_config_syntax)
+        line->flaw = "does not end with a newline";
+    else if (kind->user_lines_max && crontab->count >= kind->user_lines_max &&
+             strcmp(crontab->user, "root") != 0)
+        line->flaw = "is beyond the lines that this cron reads";
+    if (line->flaw && kind->is_all_or_nothing)
+        crontab_ignore_for(crontab, line, line->flaw);
 }
 
 bool crontab_parse(struct crontab *crontab)
@@ -170,31 +239,29 @@ bool crontab_parse(struct crontab *crontab)
         .cron_tz = "",
         .random_delay = "",
     };
+    const struct hf_cron_kind *kind = crontab->daemon.kind;
     char *rest = crontab->text;
+    unsigned passed = 0;
 
     crontab->has_byte_order_mark =
         hf_begins_with(rest, CRONTAB_BYTE_ORDER_MARK);
-    for (unsigned number = 1; rest; number++) {
-        char *text = strsep(&rest, "\n");
+    while (rest) {
         struct crontab_line line = {.crontab = crontab,
-                                    .number = number,
-                                    .start = (size_t)(text - crontab->text),
+                                    .number = passed + 1,
+                                    .start = (size_t)(rest - crontab->text),
                                     .settings = settings};
+        char *text = take_line(kind, &rest, &passed);
 
+        if (rest && kind->file_lines_max && passed > kind->file_lines_max)
+            crontab_ignore_for(crontab, &line, "is one too many");
         text += strspn(text, BLANKS);
         if (!*text || *text == '#')
             continue;
         crontab->has_carriage_returns |= text[strlen(text) - 1] == '\r';
-        if (!read_variable(text, &line)) {
-            line.schedule = take_schedule(&text);
-            line.user = crontab->user[0] ? crontab->user : take_field(&text);
-            read_command(text, &line);
-        }
+        read_line(crontab, text, rest != NULL, &line);
         settings = line.settings;
         if (settings.has_lockrun_as_shell && !crontab->lockrun_number)
-            crontab->lockrun_number = number;
-        if (crontab->is_debian)
-            check_for_debian(crontab, &line, rest != NULL);
+            crontab->lockrun_number = line.number;
         if (!HF_ARRAY_RESERVE(crontab->lines, crontab->count,
                               crontab->capacity))
             return false;
@@ -214,6 +281,42 @@ struct phrase crontab_where(const struct crontab_line *line)
     return phrase_of("%s:%u", line->crontab->name, line->number);
 }
 
+void crontab_ignore_for(struct crontab *crontab,
+                        const struct crontab_line *line, const char *flaw)
+{
+    if (!crontab->why_ignored[0])
+        snprintf(crontab->why_ignored, sizeof(crontab->why_ignored),
+                 "line %u %s", line->number, flaw);
+}
+
+struct crontab_times crontab_times_of(const struct crontab_line *line)
+{
+    struct hf_buf text = HF_BUF_INIT(HF_SCHEDULE_SIZE - 1);
+    struct crontab_times times = {.schedule = ""};
+
+    times.is_valid =
+        crontab_is_at_reboot(line) ||
+        hf_expression_translate(&line->crontab->daemon.kind->times,
+                                line->schedule, &text, &times.spread_minutes);
+    if (!text.failed && text.size)
+        snprintf(times.schedule, sizeof(times.schedule), "%s", text.data);
+    hf_buf_clear(&text);
+    return times;
+}
+
+bool crontab_is_sound(const struct crontab_line *line)
+{
+    if (line->crontab->daemon.kind->is_all_or_nothing)
+        return !line->flaw || crontab_times_of(line).is_valid;
+    return !line->flaw && !line->is_cut;
+}
+
+const char *crontab_zone_of(const struct crontab_line *line)
+{
+    return line->crontab->daemon.kind->obeys_cron_tz ? line->settings.cron_tz
+                                                     : "";
+}
+
 bool crontab_is_at_reboot(const struct crontab_line *line)
 {
     return line->command && strcmp(line->schedule, "@reboot") == 0;
@@ -223,6 +326,7 @@ bool crontab_mentions_lockrun(const struct crontab_line *line)
 {
     return line->command &&
            (line->settings.has_lockrun_as_shell ||
+            line->settings.has_lost_lockrun ||
             (line->settings.options[0] && !crontab_is_at_reboot(line)) ||
             strstr(line->command, "lockrun") ||
             strcmp(basename(line->user), "lockrun") == 0);

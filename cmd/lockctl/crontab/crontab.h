@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses the text of one crontab, as crontab(5) describes it. This does no I/O.
- */
+/* Parses the text of one crontab, as its cron does. This does no I/O. */
 #ifndef LOCKCTL_CRONTAB_CRONTAB_H
 #define LOCKCTL_CRONTAB_CRONTAB_H
 
@@ -8,7 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "api/schedule.h"
 #include "cli/phrase.h"
+#include "cmd/lockctl/crontab/daemon.h"
 
 #define CRONTAB_BYTE_ORDER_MARK "\xef\xbb\xbf"
 
@@ -29,6 +30,7 @@ struct crontab_settings {
     const char *cron_tz;      /* CRON_TZ, of cronie */
     const char *random_delay; /* RANDOM_DELAY, of cronie */
     bool has_lockrun_as_shell;
+    bool has_lost_lockrun;  /* Cron has dropped a variable that was for it. */
     bool has_had_namespace; /* in this or an earlier LOCKRUN_OPTIONS */
     /* Of the variables that may tell a command which work to do. */
     uint64_t variables_digest;
@@ -44,6 +46,9 @@ struct crontab_line {
     size_t start;
     size_t end;
     struct crontab_settings settings; /* with this line's own variable */
+    /* Why cron does not take the line as it is written, or NULL. It completes
+     * "the line", and does not quote it. */
+    const char *flaw;
 
     const char *variable; /* NULL if the line runs a command */
     const char *value;
@@ -55,15 +60,16 @@ struct crontab_line {
      * passwords, so do not print it. */
     const char *command;
     const char *input; /* what follows that %, as it is written; or "" */
+    bool has_flag;     /* Cron has taken -n from the command. */
+    bool is_cut;       /* Cron ends it at a # that is no comment to a shell. */
 };
 
 struct crontab {
     /* The caller sets these, and zeroes the rest. */
-    char name[300];         /* for people */
-    char user[256];         /* "" if each line names its user */
-    bool is_debian;         /* The rules of Debian's cron apply. */
-    bool is_run_by_systemd; /* that is, by systemd-cron */
-    char *text;             /* allocated; the parser changes it */
+    char name[300]; /* for people */
+    char user[256]; /* "" if each line names its user */
+    struct cron_daemon daemon;
+    char *text; /* allocated; the parser changes it */
     int64_t changed_ms;
     /* Somebody can write lines into it for a user that is not their own. */
     bool has_other_writers;
@@ -72,6 +78,8 @@ struct crontab {
     /* Why cron runs none of its lines, or "". The caller may have found a
      * reason. */
     char why_ignored[96];
+    /* Which variable of Holdfast cron drops first, and why; or "". */
+    char why_dropped[96];
     bool has_byte_order_mark;
     bool has_carriage_returns; /* at the end of a line that is no comment */
     unsigned lockrun_number;   /* of the first SHELL=lockrun, or 0 */
@@ -90,8 +98,26 @@ void crontab_clear(struct crontab *crontab);
 /* Returns NAME:NUMBER. */
 struct phrase crontab_where(const struct crontab_line *line);
 
-/* Whether Debian's cron would refuse the time fields of the line. */
-bool crontab_has_bad_schedule(const struct crontab_line *line);
+/* Sets why_ignored, unless it is set, to this flaw of a line. */
+void crontab_ignore_for(struct crontab *crontab,
+                        const struct crontab_line *line, const char *flaw);
+
+/* The times of a line that runs a command. */
+struct crontab_times {
+    bool is_valid; /* to its cron */
+    /* The earliest times as a plain expression, or "" if they are not known. */
+    char schedule[HF_SCHEDULE_SIZE];
+    int64_t spread_minutes; /* see struct hf_expression */
+};
+
+struct crontab_times crontab_times_of(const struct crontab_line *line);
+
+/* Whether the line counts as a job. In a file that cron ignores it does so as
+ * far as it can be understood, so that it is missed. */
+bool crontab_is_sound(const struct crontab_line *line);
+
+/* Returns the CRON_TZ that cron obeys for the line, or "". */
+const char *crontab_zone_of(const struct crontab_line *line);
 
 /* Whether the line runs a command at the time @reboot. */
 bool crontab_is_at_reboot(const struct crontab_line *line);

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the crontabs of this machine, and the zone of its cron. */
+/* Reads the crontabs of this machine. */
 #ifndef LOCKCTL_CRONTAB_HOST_H
 #define LOCKCTL_CRONTAB_HOST_H
 
-#include "api/zone.h"
 #include "cmd/lockctl/crontab/account.h"
 #include "cmd/lockctl/crontab/crontab.h"
 
@@ -15,6 +14,7 @@ struct cron_host {
     /* The users of the lines that mention lockrun. Each such line points to its
      * account, or has NULL if its user is unknown. */
     struct account *accounts;
+    struct cron_daemon daemon;
 };
 
 /*
@@ -31,9 +31,5 @@ void cron_host_clear(struct cron_host *host);
  * pass NULL. */
 const struct crontab_line *cron_host_next(const struct cron_host *host,
                                           const struct crontab_line *line);
-
-/* Prints the zone of the cron daemon around `now_ms`. Our own TZ does not
- * count, since a crontab or a person may have set it. */
-void cron_host_zone(int64_t now_ms, char to[HF_ZONE_TEXT_SIZE]);
 
 #endif

@@ -34,8 +34,11 @@ static void check_sync(const struct user_jobs *user)
         (stat(phrase_of(HF_SCHEDULE_FOLDER "/%u", (unsigned)user->uid).text,
               &about) ||
          about.st_mtime < limit))
-        fault_report(&user->reporter, user->origins[0].line, FAULT_NOT_SYNCED,
-                     NULL);
+        fault_report(
+            &user->reporter, user->origins[0].line, FAULT_NOT_SYNCED,
+            user->origins[0].line->crontab->daemon.kind->reads_system_files
+                ? NULL
+                : "this cron needs that line in root's crontab");
 }
 
 enum hf_err host_faults_find(const struct user_jobs *model, unsigned *count,

@@ -32,13 +32,16 @@ void judge_file(const struct crontab_line *line, const struct cron_reporter *to)
     const struct check checks[] = {
         {crontab->has_byte_order_mark, FAULT_BYTE_ORDER_MARK},
         {crontab->has_carriage_returns, FAULT_CARRIAGE_RETURNS},
-        {crontab->is_run_by_systemd && crontab->lockrun_number,
+        {crontab->daemon.is_systemd && crontab->lockrun_number,
          FAULT_SYSTEMD_CRON},
+        {crontab->daemon.is_unknown, FAULT_UNKNOWN_CRON},
     };
 
     report_all(line, checks, sizeof(checks) / sizeof(*checks), to);
     if (crontab->why_ignored[0])
         fault_report(to, line, FAULT_IGNORED_FILE, crontab->why_ignored);
+    else if (crontab->why_dropped[0])
+        fault_report(to, line, FAULT_DROPPED_VARIABLE, crontab->why_dropped);
 }
 
 /* ---- whether a line runs, and is watched --------------------------------- */
@@ -55,6 +58,7 @@ const char *judge_why_unwatched(const struct judged_line *judged)
     static const struct hf_class no_slots = {.slots = 0};
     const struct line_call *call = judged->call;
     const struct lockrun_options *options = &call->call.options;
+    const char *zone = crontab_zone_of(judged->line);
 
     if (call->kind == LINE_CALL_UNKNOWN || call->is_conditional)
         return call->why.text;
@@ -62,8 +66,8 @@ const char *judge_why_unwatched(const struct judged_line *judged)
         return "it has another store or other settings than this host";
     if (!call->start.schedule[0])
         return "its schedule is not understood";
-    if (judged->line->settings.cron_tz[0])
-        return "CRON_TZ is set";
+    if (*zone && !cron_zone_is_safe(zone))
+        return "CRON_TZ is not the name of a zone";
     if (options->mode == HF_SHARED || options->restarts ||
         limits_slots(options, judged->class ? judged->class : &no_slots))
         return "it has --shared, --slots or --restart";
@@ -131,6 +135,18 @@ static bool has_option(const char *options, const char *name)
     return false;
 }
 
+/* Like has_option, for the words of LOCKRUN_OPTIONS. */
+static bool has_word(const struct shell_words *words, const char *name)
+{
+    for (size_t i = 0; i < words->count; i++) {
+        const char *rest = words->words[i];
+
+        if (hf_accept(&rest, name) && (!*rest || *rest == '='))
+            return true;
+    }
+    return false;
+}
+
 static bool is_never_due(const char *schedule)
 {
     static const struct hf_zone utc = {.count = 1};
@@ -146,9 +162,9 @@ static void judge_whole_line(const struct judged_line *judged,
 {
     const struct crontab_line *line = judged->line;
     const struct crontab_settings *settings = &line->settings;
-    bool has_no_class = settings->options[0] &&
-                        !has_option(settings->options, "--class") &&
-                        !has_option(settings->options, "--key");
+    const struct shell_words *words = &judged->call->call.words;
+    bool has_no_class = words->count && !has_word(words, "--class") &&
+                        !has_word(words, "--key");
     struct hidden_failures hidden =
         exit_status_hides(line->command, settings->real_shell);
     const struct check checks[] = {
@@ -188,6 +204,21 @@ static void judge_unlocked_line(const struct crontab_line *line,
                  NULL);
 }
 
+/* Returns false if cron does not run the line as it is written. A flaw that
+ * spoils the whole file is a fault of that file. */
+static bool judge_form(const struct crontab_line *line,
+                       const struct cron_reporter *to)
+{
+    if (line->flaw && !line->crontab->daemon.kind->is_all_or_nothing)
+        fault_report(to, line, FAULT_MISREAD_LINE,
+                     phrase_of("it %s", line->flaw).text);
+    else if (line->is_cut)
+        fault_report(to, line, FAULT_CUT_LINE, NULL);
+    else if (line->settings.cron_tz[0] && !*crontab_zone_of(line))
+        fault_report(to, line, FAULT_IGNORED_ZONE, NULL);
+    return crontab_is_sound(line);
+}
+
 bool judge_line(const struct judged_line *judged,
                 const struct cron_reporter *to)
 {
@@ -195,8 +226,11 @@ bool judge_line(const struct judged_line *judged,
     struct shell_scan scan = {.rest = line->command};
     bool is_piped_into;
     bool calls = line_call_find(&scan, &is_piped_into);
-    bool runs = judge_call(judged, to);
+    bool runs;
 
+    if (!judge_form(line, to))
+        return false;
+    runs = judge_call(judged, to);
     if (line->settings.has_lockrun_as_shell)
         judge_whole_line(judged, calls ? &scan : NULL, to);
     else if (calls && is_for_fleet(judged) && outside_lock_empties_result(scan))

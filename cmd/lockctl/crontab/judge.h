@@ -28,7 +28,8 @@ struct judged_line {
 void judge_file(const struct crontab_line *line,
                 const struct cron_reporter *to);
 
-/* Reports the faults of the line. Returns false if lockrun would refuse it. */
+/* Reports the faults of the line. Returns false if cron or lockrun would refuse
+ * it. */
 bool judge_line(const struct judged_line *judged,
                 const struct cron_reporter *to);
 

@@ -3,17 +3,15 @@
 #include "cmd/lockctl/crontab/start_delay.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "api/period.h"
-#include "base/buf.h"
 #include "base/duration.h"
 #include "base/words.h"
 
-enum { FIELDS = 5, MINUTES_PER_DAY = 24 * 60, SLEEP_MOST = 1000000 };
+enum { MINUTES_PER_DAY = 24 * 60, SLEEP_MOST = 1000000 };
 
 /* ---- sleep --------------------------------------------------------------- */
 
@@ -88,60 +86,6 @@ int64_t start_delay_of_sleep(const char *arguments, size_t size)
 
 /* ---- cronie -------------------------------------------------------------- */
 
-/* Cronie replaces A~B by one value of that range, which differs between hosts.
- * Appends the field with A instead, and returns the largest B - A. */
-static long add_earliest(const char *field, size_t size, int index,
-                         struct hf_buf *to)
-{
-    static const long firsts[FIELDS] = {0, 0, 1, 1, 0};
-    static const long lasts[FIELDS] = {59, 23, 31, 12, 6};
-    const char *end = field + size;
-    long spread = 0;
-
-    for (const char *item = field; item < end;
-         item += strcspn(item, ", ") + 1) {
-        char *at;
-        long first = strtol(item, &at, 10), last = lasts[index];
-
-        if (at == item)
-            first = firsts[index];
-        if (*at == '~') {
-            if (isdigit((unsigned char)*++at))
-                last = strtol(at, &at, 10);
-            spread = MAX(spread, MIN(last, lasts[index]) - MAX(first, 0));
-            (void)hf_buf_printf(to, "%ld%.*s", first, (int)strcspn(at, ", "),
-                                at);
-        } else {
-            (void)hf_buf_add(to, item, strcspn(item, ", "));
-        }
-        if (item[strcspn(item, ", ")] == ',')
-            (void)hf_buf_add_str(to, ",");
-    }
-    return spread;
-}
-
-/* Sets start->schedule, and returns the jitter of its ~ in minutes. */
-static int64_t read_schedule(const char *schedule, struct line_start *start)
-{
-    static const int64_t minutes[FIELDS] = {
-        1, 60, MINUTES_PER_DAY, 31 * MINUTES_PER_DAY, MINUTES_PER_DAY};
-    struct hf_buf text = HF_BUF_INIT(HF_SCHEDULE_SIZE - 1);
-    int64_t jitter = 0;
-
-    for (int i = 0; i < FIELDS && *schedule; i++) {
-        size_t size = strcspn(schedule, " ");
-
-        jitter += add_earliest(schedule, size, i, &text) * minutes[i];
-        schedule += size;
-        if (*schedule)
-            (void)hf_buf_add(&text, schedule++, 1);
-    }
-    if (!text.failed && text.size && hf_schedule_digest(text.data))
-        snprintf(start->schedule, sizeof(start->schedule), "%s", text.data);
-    hf_buf_clear(&text);
-    return jitter;
-}
-
 /* Cronie delays by less than RANDOM_DELAY minutes, and ignores over a day. */
 static int64_t random_delay_minutes(const char *value)
 {
@@ -176,16 +120,15 @@ static bool reaches_next_time(const char *schedule, int64_t delay_ms)
 struct line_start start_delay_of_line(const struct crontab_line *line,
                                       int64_t sleep_ms)
 {
-    struct line_start start = {.schedule = ""};
-    int64_t minutes = read_schedule(line->schedule, &start) +
-                      random_delay_minutes(line->settings.random_delay);
+    struct crontab_times times = crontab_times_of(line);
+    struct line_start start = {.jitter_ms = sleep_ms};
+    int64_t minutes = times.spread_minutes;
 
-    start.jitter_ms = sleep_ms + minutes * HF_PERIOD_MINUTE;
-    /* Debian's cron knows neither ~ nor RANDOM_DELAY, and takes A~B for A. */
+    if (line->crontab->daemon.kind->obeys_random_delay)
+        minutes += random_delay_minutes(line->settings.random_delay);
+    memcpy(start.schedule, times.schedule, sizeof(start.schedule));
+    start.jitter_ms += minutes * HF_PERIOD_MINUTE;
     start.may_be_too_late =
-        start.schedule[0] &&
-        reaches_next_time(start.schedule, line->crontab->is_debian
-                                              ? sleep_ms
-                                              : start.jitter_ms);
+        start.schedule[0] && reaches_next_time(start.schedule, start.jitter_ms);
     return start;
 }

@@ -29,6 +29,9 @@ struct search {
     /* The class that was asked for last, since the next line probably has the
      * same. */
     struct hf_class class;
+    /* The same for CRON_TZ; "" stands for the host's zone. */
+    const char *zone_name;
+    char zone[HF_ZONE_TEXT_SIZE];
 };
 
 static void take_finding(void *context, const struct cron_finding *finding)
@@ -107,6 +110,19 @@ static enum hf_err find_class(struct search *search, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+static void find_zone(struct search *search)
+{
+    const char *name = crontab_zone_of(search->line);
+    struct hf_sys *sys = search->jobs->sys;
+
+    if (search->zone_name && strcmp(name, search->zone_name) == 0)
+        return;
+    search->zone_name = name;
+    search->zone[0] = '\0';
+    if (*name && cron_zone_is_safe(name))
+        cron_named_zone(name, sys->wall(sys).ns / 1000000, search->zone);
+}
+
 static int64_t longest_delay_ms(const struct lockrun_options *options,
                                 const struct hf_class *class)
 {
@@ -147,8 +163,10 @@ static enum hf_err describe_job(const struct search *search,
     if (limits_slots(options, class))
         snprintf(job->key + strlen(job->key),
                  sizeof(job->key) - strlen(job->key), HF_KEY_SLOT "1");
-    if (!is_worker && !judge_why_unwatched(&search->judged))
+    if (!is_worker && !judge_why_unwatched(&search->judged)) {
         memcpy(job->schedule, start->schedule, sizeof(job->schedule));
+        memcpy(job->zone, search->zone, sizeof(job->zone));
+    }
     /* Different commands may share a --key on purpose. */
     if (job_class_is_for_fleet(class) && !options->key) {
         job->command_digest = line_digest_of_command(search->line);
@@ -172,6 +190,11 @@ static void merge_schedules(const struct search *search,
 
     if (!size || !added->schedule[0]) {
         job->schedule[0] = '\0';
+    } else if (strcmp(job->zone, added->zone) != 0) {
+        job->schedule[0] = '\0';
+        judge_report_unwatched(&search->judged,
+                               "its job has lines in several zones",
+                               &search->reporter);
     } else if ((size_t)snprintf(job->schedule + size, room,
                                 HF_SCHEDULE_SEPARATOR "%s",
                                 added->schedule) >= room) {
@@ -254,9 +277,9 @@ static void add_schedule(const struct search *search)
         schedule = "";
     if (!search->line->crontab->why_ignored[0])
         (void)hf_buf_printf(
-            &search->jobs->schedules, "%" PRIx64 " %s\n",
+            &search->jobs->schedules, "%" PRIx64 " %s%s%s\n",
             job_line_id(&call->call.options, call->folder, call->known_words),
-            schedule);
+            schedule, search->zone[0] ? "\t" : "", search->zone);
 }
 
 /* Whether the line names a local store, and a class that may be for the fleet.
@@ -324,11 +347,12 @@ static enum hf_err add_call(struct search *search, struct hf_error *error)
     runs = judge_line(&search->judged, &search->reporter);
     jobs->uses_store |= call->has_options && may_have_left_fleet(search);
     if (!call->has_options || search->judged.has_other_store ||
-        (line->crontab->is_debian && crontab_has_bad_schedule(line)))
+        !crontab_is_sound(line))
         return HF_ERR_OK;
     jobs->uses_store |= is_scheduled;
     if (call->kind != LINE_CALL_KNOWN)
         return HF_ERR_OK;
+    find_zone(search);
     if (!jobs->transport)
         add_schedule(search);
     else if (runs && is_scheduled && !call->is_conditional)

@@ -106,7 +106,9 @@ static bool set(const char *name, const char *value)
 static bool set_variables(const struct crontab *crontab, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (!set(crontab->lines[i].variable, crontab->lines[i].value))
+        const struct crontab_line *line = &crontab->lines[i];
+
+        if (!line->flaw && !set(line->variable, line->value))
             return false;
     }
     return true;
@@ -145,16 +147,24 @@ static bool set_variables_of_file(const char *path)
  * it. */
 static bool set_environment(const struct crontab_line *line, const char *store)
 {
+    const struct hf_cron_kind *kind = line->crontab->daemon.kind;
     const char *config = getenv("HOLDFAST_CONFIG");
+    char path[PATH_MAX];
+    bool inherits_path = cron_daemon_passes_path(kind, path);
 
-    return !clearenv() && set_variables_of_file("/etc/environment") &&
-           set_variables_of_file("/etc/default/locale") &&
-           set("HOLDFAST_STORE", store) && set("HOLDFAST_CONFIG", config) &&
-           set("PATH", "/usr/bin:/bin") && set("SHELL", "/bin/sh") &&
-           set("HOME", line->account->home) &&
+    if (clearenv() || !set("PATH", path))
+        return false;
+    if (kind->uses_pam && !(set_variables_of_file("/etc/environment") &&
+                            set_variables_of_file("/etc/default/locale")))
+        return false;
+    return set("HOLDFAST_STORE", store) && set("HOLDFAST_CONFIG", config) &&
+           (inherits_path || set("PATH", kind->path)) &&
+           set("SHELL", "/bin/sh") && set("HOME", line->account->home) &&
            set_variables(line->crontab,
                          (size_t)(line - line->crontab->lines)) &&
-           set("LOGNAME", line->user) && set(HF_BY_HAND_VARIABLE, "1");
+           set("LOGNAME", line->user) &&
+           (!kind->sets_user || set("USER", line->user)) &&
+           set(HF_BY_HAND_VARIABLE, "1");
 }
 
 /* In the input of a line, each % is a newline, unless it follows a backslash.

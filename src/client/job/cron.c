@@ -89,13 +89,18 @@ static struct hf_cron_line find_line(char *rest, const uint64_t *ids,
     while (rest) {
         char *line = strsep(&rest, "\n");
         struct hf_schedule_times times;
+        struct hf_zone own_zone;
+        const char *schedule;
 
         if (!contains(ids, count, strtoull(line, &line, 16)) || *line++ != ' ')
             continue;
+        schedule = strsep(&line, "\t");
+        if (line && !hf_zone_parse(line, &own_zone))
+            continue;
         all.is_listed = true;
-        all.may_start_too_late |= strcmp(line, HF_SCHEDULE_TOO_LATE) == 0;
-        are_times_known &= *line && !all.may_start_too_late;
-        times = hf_schedule_around(line, &zone, now_ms);
+        all.may_start_too_late |= strcmp(schedule, HF_SCHEDULE_TOO_LATE) == 0;
+        are_times_known &= *schedule && !all.may_start_too_late;
+        times = hf_schedule_around(schedule, line ? &own_zone : &zone, now_ms);
         all.times.last_ms = MAX(all.times.last_ms, times.last_ms);
         all.times.next_ms = MIN(all.times.next_ms, times.next_ms);
     }

@@ -4,6 +4,7 @@
  * leaves a *schedule file* for each user. Its first line is cron's zone
  * (api/zone.h), and each other line has the id of a crontab line in hex, a
  * blank and its schedule (api/schedule.h), which is empty if it is not known.
+ * Below CRON_TZ, a tab and the line's own zone follow.
  */
 #ifndef HF_CLIENT_CRON_H
 #define HF_CLIENT_CRON_H

@@ -10,19 +10,18 @@
 
 #include "base/proc.h"
 #include "base/words.h"
-
-#define CRONS "cron crond"
+#include "client/job/cron_kind.h"
 
 enum { SHELLS_MAX = 4, ANCESTORS_MAX = 256 };
 
 /* `busybox crond` has the name of its program, and not that of its applet. */
-static bool is_cron(pid_t pid, const char *name)
+bool hf_process_is_cron(pid_t pid, const char *name)
 {
     char path[32], words[256];
     ssize_t size;
 
     if (strcmp(name, "busybox") != 0)
-        return hf_is_among(name, CRONS);
+        return hf_cron_has_name(name);
     snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
     size = hf_proc_read(path, words, sizeof(words));
     return size > 0 && (size_t)size > strlen(words) &&
@@ -39,7 +38,7 @@ bool hf_cron_is_parent(bool if_hidden)
         if (!hf_proc_status(pid, &about))
             return if_hidden;
         if (!hf_is_among(about.name, HF_SHELLS))
-            return is_cron(pid, about.name);
+            return hf_process_is_cron(pid, about.name);
     }
     return false;
 }
@@ -94,7 +93,8 @@ struct hf_starter hf_starter_find(void)
             starter.is_hidden = true;
         }
         starter.is_anacron |= strcmp(about.name, "anacron") == 0;
-        starter.is_cron |= starter.is_anacron || is_cron(pid, about.name);
+        starter.is_cron |=
+            starter.is_anacron || hf_process_is_cron(pid, about.name);
         starter.is_unit |= are_shells && is_command_of_unit(child, about.name);
         are_shells = are_shells && is_shell(pid, about.name);
         child = pid;

@@ -4,6 +4,7 @@
 #define HF_CLIENT_STARTER_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 struct hf_starter {
     bool is_cron;    /* Some ancestor is a cron or anacron. */
@@ -19,5 +20,8 @@ struct hf_starter hf_starter_find(void);
 /* Return whether our parent is cron, shells aside. If /proc hides the parent,
  * the result is `if_hidden`. */
 bool hf_cron_is_parent(bool if_hidden);
+
+/* Return whether a process, which has this name in /proc, is a cron. */
+bool hf_process_is_cron(pid_t pid, const char *name);
 
 #endif
