@@ -34,7 +34,8 @@ _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
  * An arbiter writes a "checkpoint" row if it has written no row for this long.
  * After a restart it continues at the revision of its last row, so that
  * revision must be recent: etcd may have compacted whatever is older than five
- * minutes.
+ * minutes. Under load it keeps less, so the row is also due after
+ * HF_STORE_CHECKPOINT_REVISIONS.
  */
 #define CHECKPOINT_EVERY hf_duration_ms(120000)
 
@@ -393,6 +394,15 @@ static void add_answer(struct hf_follow *follow,
     add_epoch(follow, store);
 }
 
+static bool is_checkpoint_due(const struct hf_follow *follow)
+{
+    const struct hf_follow_cursor *cursor = &follow->cursor;
+
+    return hf_time_reached(cursor->checkpoint_at, follow->latest.at) ||
+           cursor->after >=
+               cursor->last.revision + HF_STORE_CHECKPOINT_REVISIONS;
+}
+
 /*
  * In an arbiter, add a "clock" row if the wall clock has stepped, or else a
  * "checkpoint" row if nothing has happened for a long time.
@@ -430,7 +440,7 @@ static void add_times(struct hf_follow *follow,
             cursor->caught_up_ms += ms - due_ms;
     } else if (!follow->count &&
                cursor->after >= before->store.store_revision &&
-               hf_time_reached(cursor->checkpoint_at, now->at)) {
+               is_checkpoint_due(follow)) {
         add_fact(follow, HF_ROW_CHECKPOINT, HF_WHY_NONE, cursor->after,
                  before->ms);
     }

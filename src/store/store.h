@@ -69,6 +69,13 @@ enum {
 };
 
 /*
+ * A reader of changes that wants to continue after a restart must save its
+ * place at least once in this many revisions. A store that compacts its history
+ * under load leaves room for that.
+ */
+enum { HF_STORE_CHECKPOINT_REVISIONS = 1000 };
+
+/*
  * A string of bytes that this struct points to but does not own. Keys and
  * values may contain any byte, including NUL.
  */

@@ -284,6 +284,10 @@ tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 if BUILD_ARBITER
 suite_unit += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster tests/unit/test_etcd_tls
 check_PROGRAMS += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster tests/unit/test_etcd_tls
+suite_unit += tests/unit/test_etcd_retention
+check_PROGRAMS += tests/unit/test_etcd_retention
+tests_unit_test_etcd_retention_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
+tests_unit_test_etcd_retention_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)
 tests_unit_test_etcd_roster_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)
 tests_unit_test_etcd_tls_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)
 

@@ -32,9 +32,8 @@ struct hf_etcd_options {
     /* The storage quota to assume if the cluster does not report its own. 0
      * means etcd's default. */
     int64_t quota_bytes;
-    /* How often to compact etcd's history. 0 means five minutes. Shorter
-     * periods are only for tests, because they weaken the checks for lost
-     * data. */
+    /* How often to compact by age. 0 means five minutes. Shorter periods are
+     * only for tests, because they weaken the checks for lost data. */
     struct hf_duration compact_every;
     /* Accept versions of etcd that are known to break locks. */
     bool allow_unsafe;

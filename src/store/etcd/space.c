@@ -183,36 +183,57 @@ void hf_etcd_compact_answer(struct hf_etcd *etcd, struct hf_task *task)
 }
 
 /*
- * Start a compaction if one is due, and return when the next one is due. Only
- * the arbiters compact etcd. Each time, this function notes the current
- * revision, and compacts up to the revision that it noted the time before. So
- * the changes of the last period are kept.
- *
- * The compaction itself is sent by hf_etcd_guard_answer, after etcd has
- * confirmed that the key PREFIX/store is unchanged. It is skipped while this
- * handle's watches are interrupted, because they will need the history to catch
- * up.
+ * Compact up to this revision, unless it is 0. The compaction itself is sent by
+ * hf_etcd_guard_answer, after etcd has confirmed that the key PREFIX/store is
+ * unchanged. It is skipped while this handle's watches are interrupted, because
+ * they will need the history to catch up.
  */
-static struct hf_time compact_if_due(struct hf_etcd *etcd)
+static void start_compaction(struct hf_etcd *etcd, uint64_t revision)
 {
-    struct hf_duration every = compaction_period(etcd);
     struct hf_task *task = NULL;
     struct hf_build build;
     Hf__TxnRequest *txn;
+
+    if (!revision || hf_etcd_watch_is_behind(etcd))
+        return;
+    etcd->compact_now = revision;
+    txn = hf_build_guarded(etcd, &build, 1);
+    if (txn)
+        task = hf_task_new(etcd, HF_TASK_GUARD, "");
+    if (task)
+        hf_task_send_txn(etcd, task, txn);
+}
+
+/*
+ * Compact by age if that is due, and return when it is due next. Each time,
+ * this function notes the current revision, and compacts up to the revision
+ * that it noted the time before. So the changes of the last period are kept.
+ */
+static struct hf_time compact_by_age(struct hf_etcd *etcd)
+{
+    struct hf_duration every = compaction_period(etcd);
 
     if (!etcd->compacted_at.ns)
         etcd->compacted_at = etcd->now;
     if (!hf_time_reached(hf_time_add(etcd->compacted_at, every), etcd->now))
         return hf_time_add(etcd->compacted_at, every);
     etcd->compacted_at = etcd->now;
-    etcd->compact_now = etcd->compact_to;
+    start_compaction(etcd, etcd->compact_to);
     etcd->compact_to = etcd->revision;
-    txn = hf_build_guarded(etcd, &build, 1);
-    if (txn && etcd->compact_now && !hf_etcd_watch_is_behind(etcd))
-        task = hf_task_new(etcd, HF_TASK_GUARD, "");
-    if (task)
-        hf_task_send_txn(etcd, task, txn);
     return hf_time_add(etcd->now, every);
+}
+
+static void compact_by_size(struct hf_etcd *etcd)
+{
+    const struct hf_retention_mark now = {
+        .at = etcd->now, .revision = etcd->revision, .changes = etcd->changes};
+    uint64_t revision =
+        hf_retention_step(&etcd->retention, now, hf_etcd_watch_slowest(etcd),
+                          etcd->attached.count + etcd->leases.count);
+
+    /* After a refusal, try only once in a period; see REFUSALS_MAX. */
+    if (!etcd->compact_refusal[0])
+        start_compaction(etcd, revision);
 }
 
 struct hf_time hf_etcd_space_tick(struct hf_etcd *etcd)
@@ -221,13 +242,14 @@ struct hf_time hf_etcd_space_tick(struct hf_etcd *etcd)
     struct hf_task *task;
 
     if (!hf_time_reached(etcd->space_at, etcd->now))
-        return hf_time_min(etcd->space_at, compact_if_due(etcd));
+        return hf_time_min(etcd->space_at, compact_by_age(etcd));
     etcd->space_at = hf_time_add(etcd->now, ASK_EVERY);
     hf__status_request__init(&message);
     task = hf_task_new(etcd, HF_TASK_SPACE, "/etcdserverpb.Maintenance/Status");
     if (task)
         (void)hf_task_send_message(etcd, task, &message.base);
-    return hf_time_min(etcd->space_at, compact_if_due(etcd));
+    compact_by_size(etcd);
+    return hf_time_min(etcd->space_at, compact_by_age(etcd));
 }
 
 void hf_etcd_space_note_call(struct hf_etcd *etcd, const struct hf_rpc *call)

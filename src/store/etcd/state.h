@@ -33,6 +33,7 @@
 #include "store/etcd/etcd.h"
 #include "store/etcd/grpc/grpc.h"
 #include "store/etcd/lease/sweep.h"
+#include "store/etcd/retention.h"
 #include "store/etcd/seal/cluster.h"
 #include "store/store.h"
 
@@ -213,7 +214,9 @@ struct hf_etcd {
     struct hf_etcd_sweep sweep;
 
     /* ---- the state of space.c ---- */
-    struct hf_time compacted_at;
+    uint64_t changes; /* how many changes of keys the live feed has reported */
+    struct hf_retention retention;
+    struct hf_time compacted_at;      /* by age */
     struct hf_duration compact_every; /* 0 means the default period */
     uint64_t compact_to;              /* the revision for the next compaction */
     /* The revision for the current compaction, which waits until etcd confirms

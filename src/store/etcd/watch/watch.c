@@ -37,11 +37,7 @@ enum {
     FEEDS_MAX = 8,
     /* A feed that is more than this many revisions behind counts as catching
      * up. */
-    BACKLOG_SMALL = 100,
-    /* To tell whether a key was deleted because its lease ended, we must have
-     * seen the earlier deletion of the lease record (see is_by_lease). So a
-     * feed that reads the history begins up to this many revisions early. */
-    LOOK_BACK = 1000
+    BACKLOG_SMALL = 100
 };
 
 #define IDLE_MAX hf_duration_ms(30000)
@@ -401,8 +397,10 @@ static bool take_event(struct hf_etcd *etcd, struct hf_feed *feed,
     change.revision = (uint64_t)kv->mod_revision;
     if (change.revision <= feed->received_up_to)
         return true;
-    if (feed == etcd->feeds->live && change.revision > feed->from)
+    if (feed == etcd->feeds->live && change.revision > feed->from) {
+        etcd->changes++;
         hf_etcd_cache_take(etcd, event);
+    }
     if (hf_etcd_record(etcd, kv, &change.record))
         return hf_feed_add(etcd, feed, &change);
     take_internal_event(etcd, event);
@@ -549,9 +547,9 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     if (!feed)
         return;
     if (compacted > feed->received_up_to && compacted <= feed->from) {
-        /* The watch began up to LOOK_BACK revisions earlier than any request
-         * needs, and etcd has compacted only revisions in that extra range. So
-         * reopen the watch just after the compacted revisions. */
+        /* The watch began up to HF_ETCD_LOOK_BACK revisions earlier than any
+         * request needs, and etcd has compacted only revisions in that extra
+         * range. So reopen the watch just after the compacted revisions. */
         cancel_watch(etcd, feed);
         hf_table_clear(&feed->puts);
         feed->ready_up_to = compacted;
@@ -624,8 +622,8 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
  * The feed may begin earlier than `after`, because is_by_lease needs to know of
  * earlier deletions of lease records. `known` is the revision up to which those
  * deletions are already known, or UINT64_MAX if they are not needed. If `known`
- * is below `after`, the feed begins at `known`, but at most LOOK_BACK revisions
- * before `after`.
+ * is below `after`, the feed begins at `known`, but at most HF_ETCD_LOOK_BACK
+ * revisions before `after`.
  */
 static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
                                 uint64_t known)
@@ -637,7 +635,7 @@ static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
     feed->from = feed->ready_up_to =
         after < etcd->revision ? after : etcd->revision;
     if (known < feed->from)
-        feed->ready_up_to -= MIN(feed->from - known, LOOK_BACK);
+        feed->ready_up_to -= MIN(feed->from - known, HF_ETCD_LOOK_BACK);
     feed->received_up_to = feed->ready_up_to;
     feed->used_at = etcd->now;
     feed->waiting.end = &feed->waiting.first;
@@ -669,12 +667,12 @@ static bool start_live(struct hf_etcd *etcd)
         return feeds != NULL;
     feeds->live_at = hf_time_add(etcd->now, MAINTAIN_EVERY);
     /* The live feed answers requests from the newest revision on, but its watch
-     * normally begins up to LOOK_BACK revisions earlier. There are two reasons.
-     * First, a lease record may have been deleted since the previous live feed
-     * stopped, and is_by_lease must know of that. Second, a watch for only new
-     * changes would begin at a revision that etcd has not reached yet. While
-     * such a watch exists, etcd sends no progress notification on the whole
-     * stream. */
+     * normally begins up to HF_ETCD_LOOK_BACK revisions earlier. There are two
+     * reasons. First, a lease record may have been deleted since the previous
+     * live feed stopped, and is_by_lease must know of that. Second, a watch for
+     * only new changes would begin at a revision that etcd has not reached yet.
+     * While such a watch exists, etcd sends no progress notification on the
+     * whole stream. */
     feeds->live = feed_new(etcd, etcd->revision,
                            feeds->first ? feeds->previous_live_end : 0);
     if (!feeds->live)
@@ -829,6 +827,16 @@ struct hf_time hf_etcd_watch_tick(struct hf_etcd *etcd)
 bool hf_etcd_watch_is_behind(const struct hf_etcd *etcd)
 {
     return etcd->feeds && etcd->feeds->first && !etcd->feeds->stream;
+}
+
+uint64_t hf_etcd_watch_slowest(const struct hf_etcd *etcd)
+{
+    const struct hf_feed *feed = etcd->feeds ? etcd->feeds->first : NULL;
+    uint64_t revision = UINT64_MAX;
+
+    for (; feed; feed = feed->next)
+        revision = MIN(revision, feed->ready_up_to);
+    return revision;
 }
 
 void hf_etcd_watch_refuse_all(struct hf_etcd *etcd)

@@ -8,6 +8,11 @@
 
 #include "store/etcd/task.h"
 
+/* To tell whether a key was deleted because its lease ended, we must have seen
+ * the earlier deletion of the lease record. So a watch that reads the history
+ * begins up to this many revisions early. */
+enum { HF_ETCD_LOOK_BACK = 1000 };
+
 /*
  * Answer a WATCH request, or keep its task until there is a change to report.
  */
@@ -32,6 +37,11 @@ struct hf_time hf_etcd_watch_tick(struct hf_etcd *etcd);
  * the stream is not open.
  */
 bool hf_etcd_watch_is_behind(const struct hf_etcd *etcd);
+/*
+ * Return the revision up to which all watches have come, or UINT64_MAX if there
+ * is none.
+ */
+uint64_t hf_etcd_watch_slowest(const struct hf_etcd *etcd);
 /*
  * End all WATCH requests as REFUSED (COMPACTED). Call this when the store may
  * have lost data, because the changes that were reported may no longer be true.
