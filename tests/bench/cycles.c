@@ -7,6 +7,8 @@
  * put" and then "delete". The program prints the grants per second, and the
  * median and 99th percentile of the time for a grant in milliseconds.
  *
+ * For https, ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY name the PEM files.
+ *
  * With --no-outcome a release has no outcome, like that of a client library.
  *
  * With --rate=N, N grants are due each second. The time for a grant counts from
@@ -161,7 +163,11 @@ static void hear_arbiter(size_t count)
 
 static void connect_etcd(const char *url)
 {
-    const struct hf_etcd_options options = {.endpoints = url};
+    const struct hf_etcd_options options = {.endpoints = url,
+                                            .ca = getenv("ETCDCTL_CACERT"),
+                                            .certificate =
+                                                getenv("ETCDCTL_CERT"),
+                                            .key = getenv("ETCDCTL_KEY")};
     struct hf_dialer *dialer;
     struct hf_error error;
 

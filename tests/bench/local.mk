@@ -25,7 +25,9 @@ EXTRA_DIST += tests/bench/sizing tests/bench/sizing.py
 # How far `lockaudit tail` lags behind: `./dev bench audit`.
 EXTRA_DIST += tests/bench/audit
 # Twenty minutes of many writes: `./dev bench sustained`.
-EXTRA_DIST += tests/bench/sustained
+EXTRA_DIST += tests/bench/sustained tests/bench/packaged.bash
+# Jobs or raw transactions at a given rate: `./dev bench paced`.
+EXTRA_DIST += tests/bench/paced
 # Queries of a long audit history, and listing very many locks: `./dev bench history`.
 EXTRA_DIST += tests/bench/history
 
