@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 /*
  * Make room for items[count]. The result is true if there is room. If memory
@@ -37,6 +38,12 @@ size_t hf_array_seek(const void *items, size_t count, size_t offset,
 /* Return whether all `size` bytes are zero. */
 static inline bool hf_is_zero(const uint8_t *bytes, size_t size)
 {
+    for (uint64_t word; size >= sizeof(word); size -= sizeof(word)) {
+        memcpy(&word, bytes, sizeof(word));
+        if (word)
+            return false;
+        bytes += sizeof(word);
+    }
     while (size && !*bytes++)
         size--;
     return !size;

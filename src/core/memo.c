@@ -34,13 +34,11 @@ static uint64_t hash_of_path(const struct hf_core *core, const char *path,
                sizeof(core->seal.identity));
 }
 
-struct hf_holder_cache *hf_memo_holders(struct hf_core *core)
+struct hf_field_cache *hf_memo_records(struct hf_core *core)
 {
-    if (!core->memo.holders && core->options.in_arbiter)
-        core->memo.holders = calloc(1, sizeof(*core->memo.holders));
-    if (core->memo.holders)
-        core->memo.holders->key = core->options.session_key_at;
-    return core->memo.holders;
+    if (!core->memo.records && core->options.in_arbiter)
+        core->memo.records = hf_field_cache_new();
+    return core->memo.records;
 }
 
 void hf_memo_put_grant(struct hf_op *op)
@@ -159,7 +157,7 @@ void hf_memo_clear(struct hf_memo *memo)
         hf_value_clear(&memo->grants[i].job);
     }
     free(memo->grants);
-    free(memo->holders);
+    hf_field_cache_free(memo->records);
     set_clear(&memo->renewals);
     set_clear(&memo->finished);
 }

@@ -33,7 +33,7 @@ struct hf_memo_set {
 /* All caches of a core. Initialize it with zeros. */
 struct hf_memo {
     struct hf_memo_grant *grants;
-    struct hf_holder_cache *holders;
+    struct hf_field_cache *records;
     struct hf_memo_set renewals;
     struct hf_memo_set finished;
 };
@@ -53,10 +53,10 @@ const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
                                           const char *path, uint64_t token);
 
 /*
- * Return the cache of decoded holder records, creating it on first use. Returns
+ * Return the cache of decoded records, creating it on first use. Returns
  * NULL outside an arbiter, or if out of memory.
  */
-struct hf_holder_cache *hf_memo_holders(struct hf_core *core);
+struct hf_field_cache *hf_memo_records(struct hf_core *core);
 
 /*
  * Return the hash under which a successful renewal is cached. It covers the

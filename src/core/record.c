@@ -11,7 +11,6 @@
 
 #include "api/fields.h"
 #include "base/hex.h"
-#include "base/siphash.h"
 
 static const struct hf_field holder_fields[] = {
     HF_FIELD(struct hf_holder, version, U32, ALWAYS),
@@ -256,43 +255,23 @@ enum hf_err hf_record_decode_holder(struct hf_bytes value,
                   error);
 }
 
-void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
+void hf_holder_cache_put(struct hf_field_cache *cache, struct hf_bytes value,
                          const struct hf_holder *holder)
 {
-    uint64_t hash;
-
-    if (!cache || !value.size)
-        return;
-    hash = hf_siphash(cache->key, value.data, value.size);
-    cache->newest = (cache->newest + 1) % HF_HOLDERS_CACHED;
-    cache->places[hash % HF_HOLDER_PLACES] = cache->newest;
-    cache->hashes[cache->newest] = hash;
-    cache->holders[cache->newest] = *holder;
+    hf_field_cache_put(cache, holder_fields, value.data, value.size, holder);
 }
 
-static const struct hf_holder *find_cached(const struct hf_holder_cache *cache,
-                                           struct hf_bytes value)
-{
-    uint64_t hash = cache && value.size
-                        ? hf_siphash(cache->key, value.data, value.size)
-                        : 0;
-    size_t place = hash ? cache->places[hash % HF_HOLDER_PLACES] : 0;
-
-    return hash && cache->hashes[place] == hash ? &cache->holders[place] : NULL;
-}
-
-enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
+enum hf_err hf_holder_cache_decode(struct hf_field_cache *cache,
                                    struct hf_bytes value,
                                    struct hf_holder *holder,
                                    struct hf_error *error)
 {
-    const struct hf_holder *entry = find_cached(cache, value);
     enum hf_err err;
 
-    if (entry) {
-        *holder = *entry;
+    memset(holder, 0, sizeof(*holder));
+    if (hf_field_cache_get(cache, holder_fields, value.data, value.size,
+                           holder))
         return HF_ERR_OK;
-    }
     err = hf_record_decode_holder(value, holder, error);
     if (!err)
         hf_holder_cache_put(cache, value, holder);
@@ -346,7 +325,7 @@ enum hf_err hf_record_info(const struct hf_record *record,
     return hf_holder_cache_info(NULL, record, info, error);
 }
 
-enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
+enum hf_err hf_holder_cache_info(struct hf_field_cache *cache,
                                  const struct hf_record *record,
                                  struct hf_hold_info *info,
                                  struct hf_error *error)

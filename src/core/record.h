@@ -22,6 +22,7 @@
 #include "api/request.h"
 #include "base/buf.h"
 #include "base/field.h"
+#include "base/field_cache.h"
 #include "core/epoch/policy_barrier.h"
 
 #define HF_PATH_ROOT "holdfast/"
@@ -170,37 +171,21 @@ enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);
 
 /*
- * A cache of recently decoded holder records, looked up by a keyed hash of
- * their JSON. A release and each watcher read the same record, and parsing it
- * is the largest part of their work. Initialize the cache with zeros, and set
- * `key`.
+ * Add `holder`, whose encoding is `value`, to the cache. Here and below,
+ * `cache` may be NULL.
  */
-enum { HF_HOLDERS_CACHED = 1024, HF_HOLDER_PLACES = 16384 };
-struct hf_holder_cache {
-    const uint8_t *key; /* the 16 secret bytes for the hash */
-    uint16_t newest;
-    /* Maps a hash to an index of `hashes` and `holders`. */
-    uint16_t places[HF_HOLDER_PLACES];
-    uint64_t hashes[HF_HOLDERS_CACHED];
-    struct hf_holder holders[HF_HOLDERS_CACHED];
-};
-
-/*
- * Add `holder`, whose encoding is `value`, to the cache. Here and below, a NULL
- * `cache` acts as a cache that stays empty.
- */
-void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
+void hf_holder_cache_put(struct hf_field_cache *cache, struct hf_bytes value,
                          const struct hf_holder *holder);
 
 /*
  * Like hf_record_decode_holder and hf_record_info, but they use and fill the
  * cache.
  */
-enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
+enum hf_err hf_holder_cache_decode(struct hf_field_cache *cache,
                                    struct hf_bytes value,
                                    struct hf_holder *holder,
                                    struct hf_error *error);
-enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
+enum hf_err hf_holder_cache_info(struct hf_field_cache *cache,
                                  const struct hf_record *record,
                                  struct hf_hold_info *info,
                                  struct hf_error *error);

@@ -27,6 +27,7 @@ unit_programs = \
 	tests/unit/test_fence_rule \
 	tests/unit/test_fence_target \
 	tests/unit/test_field \
+	tests/unit/test_field_cache \
 	tests/unit/test_force \
 	tests/unit/test_history \
 	tests/unit/test_job \
@@ -154,6 +155,7 @@ tests_unit_test_fence_file_LDADD = $(HF_UNIT_LIBS) $(HF_FENCE_LIBS) \
 	$(JANSSON_LIBS)
 tests_unit_test_fence_rule_LDADD = $(HF_UNIT_LIBS) $(HF_FENCE_LIBS)
 tests_unit_test_fence_target_LDADD = $(tests_unit_test_fence_file_LDADD)
+tests_unit_test_field_cache_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_field_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_field_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_json_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)

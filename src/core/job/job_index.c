@@ -247,7 +247,7 @@ static bool change_hold(struct hf_core *core, const struct hf_change *change)
     entry->changed_ms = core->wall.ns / 1000000;
     if (change->is_delete)
         return true;
-    err = hf_holder_cache_decode(hf_memo_holders(core), change->record.value,
+    err = hf_holder_cache_decode(hf_memo_records(core), change->record.value,
                                  &who, NULL);
     if (!err) {
         memcpy(entry->holder_run_id, who.run.id, HF_GRANT_ID_SIZE);

@@ -328,7 +328,7 @@ static void send_grant(struct hf_op *op)
      * A WATCH may get the new record before the store answers this transaction,
      * and then finds the record in the cache.
      */
-    hf_holder_cache_put(hf_memo_holders(op->core),
+    hf_holder_cache_put(hf_memo_records(op->core),
                         hf_bytes_of(acquire->holder_value.text),
                         &op->request->in.acquire.holder);
     hf_txn_begin(&op->txn);

@@ -354,7 +354,7 @@ static bool use_cached_hold(struct hf_op *op)
 
     if (!grant || hf_op_may_exist(op, op->paths.waits) ||
         !hf_op_may_exist(op, hold_path(op)) ||
-        hf_holder_cache_decode(hf_memo_holders(op->core),
+        hf_holder_cache_decode(hf_memo_records(op->core),
                                hf_bytes_of(grant->holder.text), &who, NULL) ||
         strcmp(who.session, release->session.id) != 0)
         return false;
@@ -505,7 +505,7 @@ static void handle_read(struct hf_op *op)
     enum hf_err err = HF_ERR_NOT_HELD;
 
     if (hold && hold->changed == my_revision(op))
-        err = hf_holder_cache_decode(hf_memo_holders(op->core), hold->value,
+        err = hf_holder_cache_decode(hf_memo_records(op->core), hold->value,
                                      &who, &error);
     if (err == HF_ERR_NOMEM) {
         hf_op_fail_with(op, &error);

@@ -475,7 +475,7 @@ static enum hf_err decode_change(struct hf_core *core,
         hf_bytes_is_equal(change->record.key, hf_bytes_of(HF_STORE_EPOCH_KEY));
     /* A record that cannot be parsed is not reported, since Holdfast did not
      * write it. */
-    err = hf_holder_cache_info(hf_memo_holders(core), &change->record,
+    err = hf_holder_cache_info(hf_memo_records(core), &change->record,
                                &seen->info, NULL);
     seen->is_record = !err;
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
