@@ -198,7 +198,8 @@ static bool put_job(struct hf_core *core, const struct hf_record *record)
 {
     struct hf_job job;
 
-    if (hf_job_decode(record, &job) == HF_ERR_NOMEM)
+    if (hf_job_cache_decode(hf_memo_records(core), record, &job) ==
+        HF_ERR_NOMEM)
         return false;
     /* Holdfast has not written a record whose path has no valid key. */
     return !job.last.key[0] ||

@@ -117,7 +117,28 @@ static bool read_key(struct hf_bytes path, char key[HF_KEY_SIZE])
     return strlen(key) == path.size - skip && !hf_key_check(key, NULL);
 }
 
+/* Decode a record's JSON into `job`, which is zero. */
+static enum hf_err decode_value(struct hf_field_cache *cache,
+                                struct hf_bytes value, struct hf_job *job)
+{
+    enum hf_err err;
+
+    if (hf_field_cache_get(cache, fields, value.data, value.size, job))
+        return HF_ERR_OK;
+    err = hf_field_decode(fields, value.data, value.size, job, NULL);
+    if (!err)
+        hf_field_cache_put(cache, fields, value.data, value.size, job);
+    return err;
+}
+
 enum hf_err hf_job_decode(const struct hf_record *record, struct hf_job *job)
+{
+    return hf_job_cache_decode(NULL, record, job);
+}
+
+enum hf_err hf_job_cache_decode(struct hf_field_cache *cache,
+                                const struct hf_record *record,
+                                struct hf_job *job)
 {
     char key[HF_KEY_SIZE] = "";
     enum hf_err err;
@@ -126,8 +147,7 @@ enum hf_err hf_job_decode(const struct hf_record *record, struct hf_job *job)
     if (!hf_bytes_is_equal(record->key, hf_bytes_of(HF_PATH_UNRECORDED)) &&
         !read_key(record->key, key))
         return HF_ERR_DAMAGED;
-    err = hf_field_decode(fields, record->value.data, record->value.size, job,
-                          NULL);
+    err = decode_value(cache, record->value, job);
     if (err != HF_ERR_NOMEM && (err || !is_valid(job)))
         err = HF_ERR_DAMAGED;
     if (err)
@@ -160,8 +180,9 @@ enum hf_err hf_job_remember(struct hf_op *op, const struct hf_record *record)
     hf_job_forget(op);
     state->stored = record ? malloc(sizeof(*state->stored)) : NULL;
     if (record)
-        err =
-            state->stored ? hf_job_decode(record, state->stored) : HF_ERR_NOMEM;
+        err = state->stored ? hf_job_cache_decode(hf_memo_records(op->core),
+                                                  record, state->stored)
+                            : HF_ERR_NOMEM;
     if (err) {
         free(state->stored);
         state->stored = NULL;
@@ -224,6 +245,8 @@ enum hf_err hf_job_put(struct hf_op *op, const char *path, struct hf_job *job)
         if (hf_job_encode(job, value))
             return HF_ERR_NOMEM;
     }
+    hf_field_cache_put(hf_memo_records(op->core), fields, value->text,
+                       value->size, job);
     hf_txn_put(&op->txn, HF_THEN, path, value->text, value->size, 0);
     return HF_ERR_OK;
 }

@@ -38,6 +38,11 @@ struct hf_stored_job {
  */
 enum hf_err hf_job_decode(const struct hf_record *record, struct hf_job *job);
 
+/* The same, but use and fill `cache`, which may be NULL. */
+enum hf_err hf_job_cache_decode(struct hf_field_cache *cache,
+                                const struct hf_record *record,
+                                struct hf_job *job);
+
 /* Return false if the record certainly lacks `has_new_outcome`. This is much
  * faster than decoding it. */
 bool hf_job_may_have_new_outcome(const struct hf_record *record);

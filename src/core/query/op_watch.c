@@ -442,7 +442,8 @@ static enum hf_err decode_result(struct hf_core *core, struct seen *seen)
 
     if (!hf_job_may_have_new_outcome(&seen->change->record))
         return HF_ERR_OK;
-    err = hf_job_decode(&seen->change->record, &job);
+    err =
+        hf_job_cache_decode(hf_memo_records(core), &seen->change->record, &job);
     if (!job.has_new_outcome)
         return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
     seen->is_result = true;
