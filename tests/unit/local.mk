@@ -38,6 +38,7 @@ unit_programs = \
 	tests/unit/test_lease_file \
 	tests/unit/test_wait_queues \
 	tests/unit/test_map \
+	tests/unit/test_merge \
 	tests/unit/test_local \
 	tests/unit/test_lockctl_notify \
 	tests/unit/test_lockctl_shell \
@@ -156,6 +157,7 @@ tests_unit_test_fence_file_LDADD = $(HF_UNIT_LIBS) $(HF_FENCE_LIBS) \
 tests_unit_test_fence_rule_LDADD = $(HF_UNIT_LIBS) $(HF_FENCE_LIBS)
 tests_unit_test_fence_target_LDADD = $(tests_unit_test_fence_file_LDADD)
 tests_unit_test_field_cache_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)
+tests_unit_test_merge_LDADD = $(HF_UNIT_LIBS) src/store/libhf_store.a $(HF_BASE_LIBS)
 tests_unit_test_field_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_field_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_json_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)

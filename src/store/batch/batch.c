@@ -212,7 +212,7 @@ static bool fits_in_group(const struct group *group,
 static bool defer_if_conflicting(struct member *member, struct group *group)
 {
     if (group->purpose != WRITE ||
-        !hf_merge_conflicts(&group->merged.request, member->request))
+        !hf_merge_conflicts(&group->merged, member->request))
         return false;
     if (member->may_dry_run)
         move_member(member, &group->rivals);

@@ -10,6 +10,8 @@
 
 #include <string.h>
 
+#include "base/quick_hash.h"
+
 /* ---- conflicts ----------------------------------------------------------- */
 
 /*
@@ -79,15 +81,91 @@ static bool writes_what_other_names(const struct hf_store_request *writer,
 }
 
 /*
+ * Comparing each key with all keys of a group takes quadratic time, and nearly
+ * always finds nothing. So filters first rule out most conflicts.
+ *
+ * A key's bit depends only on its start, up to its first "//". So a prefix that
+ * contains "//", as that of a queue does, has the same bit as all its keys. Any
+ * other prefix has ANY_BIT, and may match every key.
+ */
+enum { ANY_BIT = 64 * HF_KEY_FILTER_WORDS };
+
+static size_t bit_of(struct hf_bytes key, bool is_prefix)
+{
+    for (size_t i = 1; i < key.size; i++) {
+        if (key.data[i] == '/' && key.data[i - 1] == '/')
+            return hf_quick_hash(key.data, i + 1) % ANY_BIT;
+    }
+    return is_prefix ? ANY_BIT : hf_quick_hash(key.data, key.size) % ANY_BIT;
+}
+
+static void filter_add(struct hf_key_filter *filter, size_t bit)
+{
+    if (bit == ANY_BIT)
+        filter->has_all = true;
+    else
+        filter->bits[bit / 64] |= UINT64_C(1) << bit % 64;
+}
+
+static bool filter_may_have(const struct hf_key_filter *filter, size_t bit)
+{
+    return bit == ANY_BIT || filter->has_all ||
+           (filter->bits[bit / 64] >> bit % 64 & 1);
+}
+
+static size_t bit_of_condition(const struct hf_condition *condition)
+{
+    return bit_of(condition->key, condition->kind == HF_IF_PREFIX_ABSENT);
+}
+
+static void add_to_filters(struct hf_merged *merged, const struct hf_branch *of)
+{
+    for (size_t i = 0; i < of->condition_count; i++)
+        filter_add(&merged->named, bit_of_condition(&of->conditions[i]));
+    for (size_t i = 0; i < of->then_count + of->otherwise_count; i++) {
+        const struct hf_action *action = action_at(of, i);
+        size_t bit = bit_of(action->key, hf_action_has_prefix(action));
+
+        filter_add(&merged->named, bit);
+        if (!hf_action_reads(action))
+            filter_add(&merged->written, bit);
+    }
+}
+
+static bool may_conflict(const struct hf_merged *merged,
+                         const struct hf_branch *of)
+{
+    for (size_t i = 0; i < of->condition_count; i++) {
+        if (filter_may_have(&merged->written,
+                            bit_of_condition(&of->conditions[i])))
+            return true;
+    }
+    for (size_t i = 0; i < of->then_count + of->otherwise_count; i++) {
+        const struct hf_action *action = action_at(of, i);
+
+        if (filter_may_have(hf_action_reads(action) ? &merged->written
+                                                    : &merged->named,
+                            bit_of(action->key, hf_action_has_prefix(action))))
+            return true;
+    }
+    return false;
+}
+
+/*
  * All branches see the state before the transaction. So it is not enough that
  * two transactions write different keys. For example, an exclusive and a shared
  * grant of one lock write different keys, but in one commit each would find the
  * lock free, and both would succeed.
  */
-bool hf_merge_conflicts(const struct hf_store_request *a,
-                        const struct hf_store_request *b)
+bool hf_merge_conflicts(const struct hf_merged *merged,
+                        const struct hf_store_request *other)
 {
-    return writes_what_other_names(a, b) || writes_what_other_names(b, a);
+    for (size_t i = 0; i < other->branch_count; i++) {
+        if (may_conflict(merged, &other->branches[i]))
+            return writes_what_other_names(&merged->request, other) ||
+                   writes_what_other_names(other, &merged->request);
+    }
+    return false;
 }
 
 /* ---- copies -------------------------------------------------------------- */
@@ -155,6 +233,7 @@ bool hf_merge_add(struct hf_merged *merged, const struct hf_store_request *from)
     for (size_t i = 0; i < from->branch_count; i++) {
         all->branches[all->branch_count + i] = from->branches[i];
         copy_branch_input(&copier, &all->branches[all->branch_count + i]);
+        add_to_filters(merged, &from->branches[i]);
     }
     if (copier.has_failed)
         return false;

@@ -9,6 +9,14 @@
 
 #include "store/store.h"
 
+enum { HF_KEY_FILTER_WORDS = 128 };
+
+/* A Bloom filter of keys and prefixes. It is empty if it is zero. */
+struct hf_key_filter {
+    uint64_t bits[HF_KEY_FILTER_WORDS];
+    bool has_all; /* It has a prefix that the bits cannot stand for. */
+};
+
 /*
  * Several transactions combined into one. It contains copies of their input,
  * because one of them may be cancelled and freed while the others are still in
@@ -19,14 +27,16 @@ struct hf_merged {
     /* Only its `memory` is used, as an arena for the copies. */
     struct hf_store_request copies;
     struct hf_branch branches[HF_STORE_BRANCHES_MAX];
+    struct hf_key_filter named;
+    struct hf_key_filter written;
 };
 
 /*
  * Returns whether either transaction writes a key that the other one names in a
  * condition, a read or a write. Such transactions must not be combined.
  */
-bool hf_merge_conflicts(const struct hf_store_request *a,
-                        const struct hf_store_request *b);
+bool hf_merge_conflicts(const struct hf_merged *merged,
+                        const struct hf_store_request *other);
 /*
  * Append copies of the branches of `from`. The total must not exceed
  * HF_STORE_BRANCHES_MAX. Returns false, and appends nothing, if memory ran out.
