@@ -15,7 +15,10 @@
 #include <sys/param.h>
 
 enum {
-    BATCH = 1000, /* the most changes in one answer */
+    PAGE = 1000, /* the most changes in one answer */
+    /* A batch of this many rows is full. Each commit writes the same pages of
+     * the indexes again, so large batches are cheaper. */
+    BATCH = 2000,
     /*
      * If we are more revisions behind etcd than this, skip to its current
      * revision and record a gap. To serve a longer backlog, etcd would stall
@@ -25,10 +28,10 @@ enum {
 };
 /*
  * A batch may already have almost BATCH rows when the last WATCH is answered.
- * That answer adds up to BATCH changes. Each of those changes can also add a
+ * That answer adds up to PAGE changes. Each of those changes can also add a
  * row about the trail itself, such as "epoch".
  */
-_Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
+_Static_assert(BATCH + 2 * PAGE + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
 
 /*
  * An arbiter writes a "checkpoint" row if it has written no row for this long.
@@ -487,7 +490,7 @@ static enum hf_err collect_rows(struct hf_follow *follow,
                                               ? store->store_revision
                                               : cursor->after + 1,
                                  .skip = cursor->skip,
-                                 .most = BATCH,
+                                 .most = PAGE,
                                  .is_for_trail = follow->is_live,
                                  .not_started = true};
         err = follow->ask(follow, &watch, error);

@@ -26,6 +26,7 @@ static uint64_t word_at(const uint8_t *bytes, size_t size)
 
 static inline void sip_rounds(struct state *s, int rounds)
 {
+#pragma GCC unroll 4
     while (rounds-- > 0) {
         s->a += s->b;
         s->c += s->d;
