@@ -9,6 +9,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #define HF_FNV_START UINT64_C(0xcbf29ce484222325)
 
@@ -21,6 +22,13 @@ static inline uint64_t hf_fnv(uint64_t hash, const void *bytes, size_t size)
     for (size_t i = 0; i < size; i++)
         hash = (hash ^ ((const uint8_t *)bytes)[i]) * UINT64_C(0x100000001b3);
     return hash;
+}
+
+/* Continue a hash with a text and its NUL, which sets it apart from the next.
+ */
+static inline uint64_t hf_fnv_text(uint64_t hash, const char *text)
+{
+    return hf_fnv(hash, text, strlen(text) + 1);
 }
 
 #endif

@@ -67,3 +67,9 @@ void hf_utf8_replace_invalid(char *text)
         at += length > 0 ? length : 1;
     }
 }
+
+bool hf_is_utf16(const char *bytes, size_t size)
+{
+    return size >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 ||
+                         memcmp(bytes, "\xfe\xff", 2) == 0);
+}

@@ -31,4 +31,8 @@ bool hf_utf8_is_unsafe(uint32_t code);
  */
 void hf_utf8_replace_invalid(char *text);
 
+/* Return whether the text begins with a byte order mark of UTF-16, which
+ * PowerShell and Notepad may write. */
+bool hf_is_utf16(const char *bytes, size_t size);
+
 #endif

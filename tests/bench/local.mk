@@ -41,3 +41,5 @@ tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 tests_bench_cycles_LDADD = $(HF_ETCD_LIBS)
 endif
 EXTRA_DIST += tests/bench/go_client
+# How the cost of convert, sync and doctor grows: `./dev bench crontabs`.
+EXTRA_DIST += tests/bench/crontabs

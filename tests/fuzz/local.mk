@@ -26,6 +26,7 @@ tests/fuzz/fuzz_arguments: $(call objects,cmd/lockctl/options/options.c cmd/lock
 	cmd/lockrun/messages/mailed.c cmd/lockrun/options/options.c cmd/lockrun/options/job_name.c)
 tests/fuzz/fuzz_crontab: src/process/libhf_process.a $(call objects,cmd/lockctl/crontab/*.c \
 	cmd/lockctl/cron/chores.c cmd/lockctl/cron/proposal.c src/subprocess/child.c \
+	cmd/lockctl/cron/proposal_words.c cmd/lockctl/cron/relatives.c \
 	cmd/lockrun/messages/mailed.c cmd/lockrun/options/*.c cmd/lockrun/verdict/*.c)
 tests/fuzz/fuzz_enrollment: obj/src/client/identity/enroll_ca.o
 tests/fuzz/fuzz_jwt tests/fuzz/fuzz_key_set: obj/arbiter/daemon/jwt.o

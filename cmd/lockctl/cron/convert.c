@@ -4,6 +4,7 @@
  * names that put its lines under lockrun. It moves no line, so each keeps its
  * variables.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,16 +12,18 @@
 
 #include "base/file.h"
 #include "base/launch.h"
+#include "base/utf8.h"
 #include "base/words.h"
 #include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/cron/chores.h"
 #include "cmd/lockctl/cron/proposal.h"
+#include "cmd/lockctl/cron/relatives.h"
 #include "cmd/lockctl/cron/review.h"
 #include "cmd/lockctl/crontab/host.h"
 #include "cmd/lockctl/crontab/line_call.h"
 
 /* Debian's cron refuses a crontab with a longer command. */
-enum { COMMAND_BYTES_MAX = 998, LINES_MAX = 2000 };
+enum { COMMAND_BYTES_MAX = 998 };
 
 enum options { NO_OPTIONS, OWN_OPTIONS, FOR_FLEET, FOR_EACH_HOST };
 
@@ -30,7 +33,9 @@ struct conversion {
     size_t copied; /* how much of `text` is in `out` */
     struct hf_buf *out;
     struct crontab crontab;
-    struct proposal *proposals; /* one for each line of the crontab */
+    /* These have one element for each line of the crontab. */
+    struct proposal *proposals;
+    struct relatives *relatives;
     /* What the variables in `out` say so far. */
     bool has_lockrun_as_shell;
     const char *real_shell;
@@ -104,27 +109,22 @@ static const char *real_shell_of(const struct crontab_settings *settings)
 
 /* ---- names --------------------------------------------------------------- */
 
-/* Returns the first line with the same command, user and input. With a variable
- * between them, two such lines may do different work. */
-static const struct crontab_line *first_equal(const struct crontab_line *line)
+static const struct relatives *relatives_of(const struct conversion *conversion,
+                                            const struct crontab_line *line)
 {
-    const struct crontab_line *first = line;
-
-    for (const struct crontab_line *other = line;
-         other > line->crontab->lines && other[-1].command;) {
-        other--;
-        if (is_wrapped(other) && strcmp(other->command, line->command) == 0 &&
-            strcmp(other->user, line->user) == 0 &&
-            strcmp(other->input, line->input) == 0)
-            first = other;
-    }
-    return first;
+    return &conversion->relatives[line - conversion->crontab.lines];
 }
 
-static void propose_names(struct conversion *conversion)
+/* Returns false if out of memory. */
+static bool propose_names(struct conversion *conversion)
 {
     const struct crontab *crontab = &conversion->crontab;
 
+    conversion->proposals =
+        calloc(crontab->count + 1, sizeof(*conversion->proposals));
+    conversion->relatives = relatives_find(crontab, is_wrapped);
+    if (!conversion->proposals || !conversion->relatives)
+        return false;
     for (size_t i = 0; i < crontab->count; i++) {
         const struct crontab_line *line = &crontab->lines[i];
         struct proposal *proposal = &conversion->proposals[i];
@@ -133,10 +133,10 @@ static void propose_names(struct conversion *conversion)
             continue;
         proposal->schedule = line->schedule;
         if (!job_name_read(line->command, proposal->name, NULL) &&
-            !proposal->name[0] && first_equal(line) == line)
+            !proposal->name[0] && conversion->relatives[i].first_equal == line)
             proposal->command = line->command;
     }
-    proposals_name_all(conversion->proposals, crontab->count);
+    return proposals_name_all(conversion->proposals, crontab->count);
 }
 
 /* Returns why this name cannot be added to the line, or NULL. */
@@ -249,8 +249,10 @@ static void write_variables(struct conversion *conversion,
 static void write_name(struct conversion *conversion,
                        const struct crontab_line *line)
 {
+    const struct crontab_line *first =
+        relatives_of(conversion, line)->first_equal;
     const struct proposal *proposal =
-        &conversion->proposals[first_equal(line) - conversion->crontab.lines];
+        &conversion->proposals[first - conversion->crontab.lines];
     const char *obstacle;
 
     if (!proposal->command)
@@ -322,45 +324,12 @@ static void convert_variable(struct conversion *conversion,
     }
 }
 
-/* Returns the first path in the command that seems to be a lock file, or "". */
-static struct phrase lock_file_of(const char *command)
-{
-    struct shell_scan scan = {.rest = command};
-    bool has_wrapper = false;
-
-    while (shell_scan_next(&scan)) {
-        struct phrase word = phrase_of("%.*s", (int)scan.size, scan.text);
-
-        if (scan.kind == SHELL_WORD &&
-            (strstr(word.text, ".lock") ||
-             (has_wrapper && strchr(word.text, '/'))))
-            return word;
-        has_wrapper |= shell_scan_is(&scan, "flock lckdo setlock");
-    }
-    return (struct phrase){""};
-}
-
-/* Returns the first line of another job with the same lock file, or NULL. */
-static const struct crontab_line *
-find_same_lock_file(const struct crontab_line *line)
-{
-    struct phrase file = lock_file_of(line->command);
-
-    for (const struct crontab_line *other = line->crontab->lines;
-         file.text[0] && other < line->crontab->lines + line->crontab->count;
-         other++) {
-        if (other->command && strcmp(other->command, line->command) != 0 &&
-            strcmp(lock_file_of(other->command).text, file.text) == 0)
-            return other;
-    }
-    return NULL;
-}
-
 /* Tells what the conversion itself changes between two lines. */
-static void warn_about(const struct crontab_line *line)
+static void warn_about(const struct crontab_line *line,
+                       const struct relatives *relatives)
 {
-    const struct crontab_line *first = first_equal(line);
-    const struct crontab_line *rival = find_same_lock_file(line);
+    const struct crontab_line *first = relatives->first_equal;
+    const struct crontab_line *rival = relatives->same_lock_file;
 
     if (rival)
         lockctl_note("line %u has the lock file of line %u, which does not "
@@ -379,7 +348,6 @@ static void convert_lines(struct conversion *conversion)
     const struct crontab *crontab = &conversion->crontab;
     size_t size = strlen(conversion->text);
 
-    propose_names(conversion);
     for (const struct crontab_line *line = crontab->lines;
          line < crontab->lines + crontab->count; line++) {
         if (line->variable)
@@ -388,7 +356,7 @@ static void convert_lines(struct conversion *conversion)
             write_variables(conversion, line);
         if (is_wrapped(line)) {
             write_name(conversion, line);
-            warn_about(line);
+            warn_about(line, relatives_of(conversion, line));
         }
     }
     copy_until(conversion, size);
@@ -417,19 +385,19 @@ static int convert(struct lockctl *ctl, const char *text)
     bool is_parsed = parse(&conversion, "");
     int status = 0;
 
-    if (conversion.crontab.count > LINES_MAX)
+    if (conversion.crontab.count > PROPOSALS_MAX)
         status = lockctl_failf(HF_ERR_USAGE,
                                "the crontab has more than %d lines; split it",
-                               LINES_MAX);
-    else if (is_parsed && (names_users(&conversion.crontab) ||
-                           parse(&conversion, "its owner")))
-        conversion.proposals =
-            calloc(conversion.crontab.count + 1, sizeof(*conversion.proposals));
-    if (conversion.proposals)
+                               PROPOSALS_MAX);
+    else if (is_parsed &&
+             (names_users(&conversion.crontab) ||
+              parse(&conversion, "its owner")) &&
+             propose_names(&conversion))
         convert_lines(&conversion);
-    else if (!status)
+    else
         status = lockctl_failf(HF_ERR_NOMEM, "out of memory for the crontab");
     free(conversion.proposals);
+    free(conversion.relatives);
     crontab_clear(&conversion.crontab);
     return status;
 }
@@ -464,9 +432,17 @@ int lockctl_cron_convert(struct lockctl *ctl)
                              "-l | lockctl cron convert %s",
                              ctl->opts.operands[0]);
     errnum = hf_read_all(STDIN_FILENO, &text);
-    if (errnum)
+    if (errnum == EFBIG)
+        status = lockctl_failf(HF_ERR_USAGE,
+                               "the crontab has more than %d bytes; split it",
+                               CRONTAB_BYTES_MAX);
+    else if (errnum)
         status = lockctl_failf(HF_ERR_USAGE, "cannot read the crontab: %s",
                                strerror(errnum));
+    else if (hf_is_utf16(text.data, text.size))
+        status = lockctl_failf(HF_ERR_USAGE,
+                               "the crontab is in UTF-16; pass it through "
+                               "iconv -f UTF-16 -t UTF-8");
     else if (!text.size || strlen(text.data) != text.size)
         status = lockctl_failf(
             HF_ERR_USAGE, "the input is empty, or is no text; give a crontab");

@@ -12,7 +12,7 @@
 
 #include "cmd/lockrun/options/job_name.h"
 
-enum { PROPOSAL_WORDS_MAX = 24, PROPOSAL_WORD_SIZE = 48 };
+enum { PROPOSALS_MAX = 2000, PROPOSAL_WORDS_MAX = 24, PROPOSAL_WORD_SIZE = 48 };
 
 struct proposal {
     /* The caller sets these. `command` is NULL for a line that needs no name,
@@ -29,10 +29,11 @@ struct proposal {
     size_t word_count;
     char stem[JOB_NAME_SIZE]; /* the name, if no other line were similar */
     bool needs_time; /* Only its schedule tells it from another line. */
+    unsigned number; /* from 1, among the lines that would have one name */
 };
 
 /* Sets the name of each line that has a command. It differs from all other
- * names. */
-void proposals_name_all(struct proposal *lines, size_t count);
+ * names. `count` is at most PROPOSALS_MAX. Returns false if out of memory. */
+bool proposals_name_all(struct proposal *lines, size_t count);
 
 #endif

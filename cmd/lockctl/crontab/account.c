@@ -11,6 +11,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/words.h"
 #include "subprocess/child.h"
 
 /* Searches a file in the format of passwd(5), which may be NULL, and closes it.
@@ -34,6 +35,25 @@ static bool search(FILE *users, const char *name, struct account *account)
     return user != NULL;
 }
 
+/* Parses only the lines that begin with the name, because a host with many
+ * users looks each of them up. */
+static bool search_passwd(const char *name, struct account *account)
+{
+    FILE *users = fopen("/etc/passwd", "re");
+    bool is_found = false;
+    char *line = NULL;
+    size_t room = 0;
+
+    if (!users)
+        return false;
+    while (!is_found && getline(&line, &room, users) > 0)
+        is_found = hf_begins_with(line, name) &&
+                   search(fmemopen(line, strlen(line), "r"), name, account);
+    free(line);
+    (void)fclose(users);
+    return is_found;
+}
+
 bool account_find(const char *name, struct account *account)
 {
     struct child child = {.out = 0};
@@ -41,7 +61,7 @@ bool account_find(const char *name, struct account *account)
 
     if (!*name || *name == '-' || strlen(name) >= sizeof(account->name))
         return false;
-    if (search(fopen("/etc/passwd", "re"), name, account))
+    if (search_passwd(name, account))
         return true;
     return !child_run(&child, CHILD_ARGV("getent", "passwd", name), &ignored) &&
            search(fmemopen(child.text, strlen(child.text), "r"), name, account);

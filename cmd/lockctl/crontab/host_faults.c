@@ -4,25 +4,33 @@
 
 #include <sys/stat.h>
 
+#include "base/fnv.h"
 #include "client/job/cron.h"
 
 enum { SYNC_LATE_S = 15 * 60 };
 
-static void check_users(const struct host_jobs *all,
-                        const struct user_jobs *user)
+/* `first_users` has the first user of each key, by the key's hash. Errors:
+ * NOMEM. */
+static enum hf_err check_users(struct hf_table *first_users,
+                               struct user_jobs *user, struct hf_error *error)
 {
-    for (const struct user_jobs *other = all->users; other < user; other++) {
-        for (size_t i = 0; i < user->count; i++) {
-            const struct job_origin *origin =
-                user_jobs_origin(other, user->jobs[i].key);
+    for (size_t i = 0; i < user->count; i++) {
+        const char *key = user->jobs[i].key;
+        uint64_t id = hf_fnv_text(HF_FNV_START, key);
+        const struct user_jobs *first = hf_table_find(first_users, id);
+        const struct job_origin *origin =
+            first && first != user ? user_jobs_origin(first, key) : NULL;
 
-            if (origin)
-                fault_report(
-                    &user->reporter, user->origins[i].line, FAULT_OTHER_USER,
-                    phrase_of("%s has it too", crontab_where(origin->line).text)
-                        .text);
-        }
+        if (origin)
+            fault_report(
+                &user->reporter, user->origins[i].line, FAULT_OTHER_USER,
+                phrase_of("%s has it too", crontab_where(origin->line).text)
+                    .text);
+        if (!first && !hf_table_add(first_users, id, user))
+            return hf_error_set(error, HF_ERR_NOMEM,
+                                "out of memory for the jobs");
     }
+    return HF_ERR_OK;
 }
 
 static void check_sync(const struct user_jobs *user)
@@ -46,6 +54,7 @@ enum hf_err host_faults_find(const struct user_jobs *model, unsigned *count,
 {
     bool has_arbiter = model->transport &&
                        hf_supports(model->transport, HF_FEATURE_MANY_HOSTS);
+    struct hf_table first_users = {.count = 0};
     struct host_jobs all;
     enum hf_err err = host_jobs_read(&all, model, error);
 
@@ -55,10 +64,12 @@ enum hf_err host_faults_find(const struct user_jobs *model, unsigned *count,
         /* Without an arbiter there is no sync, and each user has another store,
          * so equal keys do no harm. */
         if (has_arbiter) {
-            check_users(&all, &all.users[i]);
+            if (check_users(&first_users, &all.users[i], error))
+                err = error->code;
             check_sync(&all.users[i]);
         }
     }
+    hf_table_clear(&first_users);
     host_jobs_clear(&all);
     return err;
 }

@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "base/array.h"
+#include "base/fnv.h"
 #include "base/utf8.h"
 #include "client/call.h"
 #include "client/job/cron.h"
@@ -21,7 +22,6 @@
 struct search {
     struct user_jobs *jobs;
     size_t job_capacity;
-    size_t origin_capacity;
     const struct crontab_line *line;
     struct line_call call;
     struct judged_line judged; /* of those two */
@@ -233,17 +233,39 @@ static void merge_line(const struct search *search, size_t at,
                    .text);
 }
 
-/* A host that has one line under several keys means several jobs. */
-static void forget_equal_work(struct user_jobs *jobs)
+/* A host that has one line under several keys means several jobs. Errors:
+ * NOMEM. */
+static enum hf_err forget_equal_work(struct user_jobs *jobs,
+                                     struct hf_error *error)
 {
-    for (size_t i = 0; i < jobs->count; i++) {
-        uint64_t digest = jobs->jobs[i].work_digest;
+    struct hf_table firsts = {.count = 0};
+    enum hf_err err = HF_ERR_OK;
 
-        for (size_t j = i + 1; digest && j < jobs->count; j++) {
-            if (jobs->jobs[j].work_digest == digest)
-                jobs->jobs[i].work_digest = jobs->jobs[j].work_digest = 0;
-        }
+    for (size_t i = 0; !err && i < jobs->count; i++) {
+        struct hf_cron_job *job = &jobs->jobs[i];
+        struct hf_cron_job *first = hf_table_find(&firsts, job->work_digest);
+
+        if (first)
+            first->work_digest = job->work_digest = 0;
+        else if (!hf_table_add(&firsts, job->work_digest, job))
+            err =
+                hf_error_set(error, HF_ERR_NOMEM, "out of memory for the jobs");
     }
+    hf_table_clear(&firsts);
+    return err;
+}
+
+/* Returns the id in origins_by_key that the key has, or would get. That is its
+ * hash, or the next number that no other key has. */
+static uint64_t id_of_key(const struct user_jobs *jobs, const char *key)
+{
+    uint64_t id = hf_fnv_text(HF_FNV_START, key);
+    const struct job_origin *origin;
+
+    while ((origin = hf_table_find(&jobs->origins_by_key, id)) &&
+           strcmp(jobs->jobs[origin - jobs->origins].key, key) != 0)
+        id++;
+    return id;
 }
 
 static enum hf_err add_job(struct search *search, const struct hf_cron_job *job,
@@ -256,8 +278,13 @@ static enum hf_err add_job(struct search *search, const struct hf_cron_job *job,
         merge_line(search, (size_t)(origin - jobs->origins), job);
         return HF_ERR_OK;
     }
-    if (!HF_ARRAY_RESERVE(jobs->jobs, jobs->count, search->job_capacity) ||
-        !HF_ARRAY_RESERVE(jobs->origins, jobs->count, search->origin_capacity))
+    /* The table points into this array, so it must not move. */
+    if (!jobs->origins)
+        jobs->origins = calloc(USER_LINES_MAX, sizeof(*jobs->origins));
+    if (!jobs->origins ||
+        !HF_ARRAY_RESERVE(jobs->jobs, jobs->count, search->job_capacity) ||
+        !hf_table_add(&jobs->origins_by_key, id_of_key(jobs, job->key),
+                      &jobs->origins[jobs->count]))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the jobs");
     jobs->jobs[jobs->count] = *job;
     jobs->origins[jobs->count++] = (struct job_origin){.line = search->line};
@@ -407,24 +434,20 @@ enum hf_err user_jobs_find(struct user_jobs *jobs, const struct cron_host *host,
         if (add_line(&search, error))
             return error->code;
     }
-    forget_equal_work(jobs);
-    return HF_ERR_OK;
+    return forget_equal_work(jobs, error);
 }
 
 const struct job_origin *user_jobs_origin(const struct user_jobs *jobs,
                                           const char *key)
 {
-    for (size_t i = 0; i < jobs->count; i++) {
-        if (strcmp(jobs->jobs[i].key, key) == 0)
-            return &jobs->origins[i];
-    }
-    return NULL;
+    return hf_table_find(&jobs->origins_by_key, id_of_key(jobs, key));
 }
 
 void user_jobs_clear(struct user_jobs *jobs)
 {
     free(jobs->jobs);
     free(jobs->origins);
+    hf_table_clear(&jobs->origins_by_key);
     hf_buf_clear(&jobs->schedules);
 }
 

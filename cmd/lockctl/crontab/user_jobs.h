@@ -3,6 +3,7 @@
 #ifndef LOCKCTL_CRONTAB_USER_JOBS_H
 #define LOCKCTL_CRONTAB_USER_JOBS_H
 
+#include "base/hash_table.h"
 #include "cmd/lockctl/context/lockctl.h"
 #include "cmd/lockctl/crontab/fault.h"
 #include "cmd/lockctl/crontab/host.h"
@@ -31,7 +32,8 @@ struct user_jobs {
     struct hf_cron_job *jobs;
     struct job_origin *origins;
     size_t count;
-    struct hf_buf schedules;    /* the lines of the schedule file */
+    struct hf_table origins_by_key; /* for user_jobs_origin */
+    struct hf_buf schedules;        /* the lines of the schedule file */
     bool uses_store;            /* A scheduled line may call lockrun with it. */
     char problem[HF_NOTE_SIZE]; /* the first, with its place; or "" */
     uint32_t more_problems;

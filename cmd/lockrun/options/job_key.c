@@ -101,29 +101,24 @@ enum hf_err job_key(const struct lockrun_options *options,
     return hf_key_expand(class->key, &words, key, error);
 }
 
-static uint64_t add_word(uint64_t hash, const char *word)
-{
-    return hf_fnv(hash, word, strlen(word) + 1);
-}
-
 uint64_t job_line_id(const struct lockrun_options *options, const char *folder,
                      size_t word_count)
 {
     char *const line[] = {(char *)(uintptr_t)options->line, NULL};
     char *const *command = options->line ? line : options->command;
-    uint64_t id = add_word(add_word(HF_FNV_START, options->class_name),
-                           options->full_key);
+    uint64_t id = hf_fnv_text(hf_fnv_text(HF_FNV_START, options->class_name),
+                              options->full_key);
 
     if (options->job_name[0])
-        return add_word(id, options->job_name);
+        return hf_fnv_text(id, options->job_name);
     if (!options->key && !options->is_cron_line &&
         (options->line || hf_command_depends_on_folder(command)))
-        id = add_word(id, folder);
+        id = hf_fnv_text(id, folder);
     for (size_t i = 0; i < word_count; i++) {
         /* This sets a whole command apart from the beginning of another. */
         if (!command[i])
             return ~id;
-        id = add_word(id, command[i]);
+        id = hf_fnv_text(id, command[i]);
     }
     return id;
 }
