@@ -45,7 +45,8 @@ static enum hf_err fetch(const char *issuer, const char *url, const char *ca,
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     if (!*url && hf_provider_discover(issuer, &provider, error))
         return error->code;
-    return hf_provider_fetch(*url ? url : provider.jwks_uri, NULL, keys, error);
+    return hf_provider_fetch(*url ? url : provider.jwks_uri, NULL, keys, NULL,
+                             error);
 }
 
 int main(int argc, char **argv)

@@ -37,6 +37,7 @@ struct lockaudit {
     bool is_json;
     struct hf_buf out; /* main prints this, unless the command fails */
     int status;        /* the exit status, unless the command fails */
+    struct hf_duration sink_retry_after; /* see hf_sink_options */
 };
 
 /*

@@ -170,8 +170,11 @@ static const struct hf_tool tool = {
 enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
                                 struct hf_sink **sink, struct hf_error *error)
 {
-    const struct hf_sink_options options = {
-        .sys = &audit->sys, .url = audit->sink, .read_only = read_only};
+    const struct hf_sink_options options = {.sys = &audit->sys,
+                                            .url = audit->sink,
+                                            .read_only = read_only,
+                                            .retry_after =
+                                                &audit->sink_retry_after};
 
     if (!audit->sink)
         return hf_error_set(

@@ -523,6 +523,18 @@ static struct progress *wait_for_next_cluster(struct tail *tail)
     return progress;
 }
 
+/* Postpone all clusters for as long as the sink has asked, up to PAUSE_MAX_MS.
+ */
+static void spare_sink(struct tail *tail)
+{
+    struct hf_time until = hf_time_add(
+        now_of(tail), hf_duration_min(tail->audit->sink_retry_after,
+                                      hf_duration_ms(PAUSE_MAX_MS)));
+
+    for (size_t i = 0; i < tail->count; i++)
+        tail->per_cluster[i].at = hf_time_max(tail->per_cluster[i].at, until);
+}
+
 /* Copy the next batch when it is due. Returns only those errors that retrying
  * cannot fix. */
 static enum hf_err copy_next(struct tail *tail, struct hf_error *error)
@@ -533,6 +545,7 @@ static enum hf_err copy_next(struct tail *tail, struct hf_error *error)
     bool is_done = false;
     int64_t pause_ms;
 
+    tail->audit->sink_retry_after.ns = 0;
     if (!err)
         err = copy_batch(tail, progress, &is_done, error);
     snprintf(progress->trouble, sizeof(progress->trouble), "%s",
@@ -551,6 +564,8 @@ static enum hf_err copy_next(struct tail *tail, struct hf_error *error)
     progress->at = hf_time_add(
         now_of(tail),
         hf_duration_ms(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS));
+    if (err)
+        spare_sink(tail);
     if (err == HF_ERR_USAGE || err == HF_ERR_DENIED || err == HF_ERR_DAMAGED ||
         err == HF_ERR_CONFIG)
         return err;

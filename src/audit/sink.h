@@ -66,6 +66,9 @@ struct hf_sink_options {
     const char *url;
     /* Unless this is set, a missing file or table is created. */
     bool read_only;
+    /* NULL, or where a ClickHouse sink notes the pause that the last answer has
+     * asked for, also if it cannot be opened. Must outlive the sink. */
+    struct hf_duration *retry_after;
 };
 
 /*

@@ -30,6 +30,7 @@ enum { CONNECT_MS = 10000, ANSWER_MS = 120000, BODY_BYTES_MAX = 256 << 20 };
 struct clickhouse {
     struct hf_sink sink; /* must be the first member */
     const char *url;
+    struct hf_duration *retry_after; /* see hf_sink_options */
     CURL *easy;
     CURLSH *pool;
     struct curl_slist *headers;
@@ -63,6 +64,8 @@ static enum hf_err run_statement(struct clickhouse *clickhouse,
                             "ClickHouse at %.200s: %s", clickhouse->url,
                             hf_curl_why(result, clickhouse->why));
     curl_easy_getinfo(clickhouse->easy, CURLINFO_RESPONSE_CODE, &status);
+    if (clickhouse->retry_after)
+        *clickhouse->retry_after = hf_curl_retry_after(clickhouse->easy);
     if (status == 401 || status == 403)
         return hf_error_set(
             error, HF_ERR_DENIED,
@@ -400,6 +403,7 @@ enum hf_err hf_sink_clickhouse_open(const struct hf_sink_options *options,
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     clickhouse->sink.ops = &ops;
     clickhouse->url = url;
+    clickhouse->retry_after = options->retry_after;
     hf_buf_init(&clickhouse->sql, BODY_BYTES_MAX);
     hf_buf_init(&clickhouse->answer, BODY_BYTES_MAX);
     if (set_up(clickhouse, error) ||

@@ -22,6 +22,9 @@ enum { HEADER_LINE_MAX = 4096 };
 /* A request fails after IDLE_LIMIT_S without a byte in either direction. */
 enum { CONNECT_LIMIT_MS = 10000, IDLE_LIMIT_S = 60 };
 
+/* AWS's own clients pause for no longer than this. */
+#define RETRY_AFTER_MAX hf_duration_ms(20000)
+
 struct hf_s3 {
     struct hf_sys *sys;
     const struct hf_s3_config *config;
@@ -29,6 +32,7 @@ struct hf_s3 {
     CURL *easy;
     CURLSH *pool;
     char error_text[CURL_ERROR_SIZE];
+    struct hf_duration retry_after; /* of the last answer */
 };
 
 /* State that the callbacks of one request share. */
@@ -117,7 +121,6 @@ static bool is_needed_header(const char *name, size_t size)
                                          "last-modified",
                                          "x-amz-bucket-region",
                                          "x-amz-version-id",
-                                         "retry-after",
                                          "date",
                                          "location"};
 
@@ -192,8 +195,10 @@ enum hf_err hf_s3_new(struct hf_sys *sys, const struct hf_s3_config *config,
                             "cannot initialize libcurl");
     new = malloc(sizeof(*new));
     if (new)
-        *new =
-            (struct hf_s3){sys, config, user_agent, curl_easy_init(), NULL, ""};
+        *new = (struct hf_s3){.sys = sys,
+                              .config = config,
+                              .user_agent = user_agent,
+                              .easy = curl_easy_init()};
     if (!new || !new->easy) {
         free(new);
         curl_global_cleanup();
@@ -333,6 +338,8 @@ static enum hf_err perform(struct hf_s3 *s3, const struct hf_s3_call *call,
     }
     result = curl_easy_perform(s3->easy);
     curl_easy_getinfo(s3->easy, CURLINFO_RESPONSE_CODE, &status);
+    s3->retry_after =
+        hf_duration_min(hf_curl_retry_after(s3->easy), RETRY_AFTER_MAX);
     if (result == CURLE_OK && status) {
         answer->sent = HF_S3_ANSWERED;
         answer->status = (int)status;
@@ -364,7 +371,8 @@ void hf_s3_back_off(struct hf_s3 *s3, unsigned int retry)
     /* Without a random number, wait for the full time. */
     if (s3->sys->random(s3->sys, &random_part, sizeof(random_part)) < 0)
         random_part = 0;
-    poll(NULL, 0, (int)(ms - ms / 2 * random_part / UINT16_MAX));
+    ms -= ms / 2 * random_part / UINT16_MAX;
+    poll(NULL, 0, (int)(ms + hf_duration_to_ms_up(s3->retry_after)));
 }
 
 /* ---- signing ------------------------------------------------------------ */

@@ -128,7 +128,8 @@ enum hf_err hf_s3_explain(const struct hf_s3 *s3, const struct hf_s3_name *name,
                           struct hf_error *error);
 
 /* Wait before retry number `retry` (from 1): 0.1 s, doubled each time up to 3
- * s, and randomly shortened by up to half. */
+ * s, and randomly shortened by up to half. The last answer's Retry-After is
+ * added, up to 20 s. */
 void hf_s3_back_off(struct hf_s3 *s3, unsigned int retry);
 
 #endif

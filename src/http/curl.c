@@ -2,6 +2,7 @@
 /* Sets the common options of libcurl handles; see curl.h. */
 #include "http/curl.h"
 
+#include <sys/param.h>
 #include <unistd.h>
 
 /* Return the path of the file with the CAs that this system trusts, or NULL if
@@ -98,4 +99,12 @@ bool hf_curl_renew(CURL **easy, CURLSH *pool)
 const char *hf_curl_why(CURLcode result, const char *why)
 {
     return why[0] ? why : curl_easy_strerror(result);
+}
+
+struct hf_duration hf_curl_retry_after(CURL *easy)
+{
+    curl_off_t seconds = 0;
+
+    curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &seconds);
+    return hf_duration_ms(1000 * MIN(MAX(seconds, 0), 86400));
 }

@@ -6,6 +6,7 @@
 #include <curl/curl.h>
 
 #include "base/buf.h"
+#include "base/time.h"
 
 struct hf_curl_options {
     const char *url;
@@ -42,5 +43,9 @@ bool hf_curl_renew(CURL **easy, CURLSH *pool);
 /* Return the most specific message for a failed transfer: the text in the error
  * buffer `why`, or else libcurl's text for `result`. */
 const char *hf_curl_why(CURLcode result, const char *why);
+
+/* Return the pause that the last answer asks for with Retry-After, as seconds
+ * or as a date. It is 0 without that header, and at most a day. */
+struct hf_duration hf_curl_retry_after(CURL *easy);
 
 #endif

@@ -199,6 +199,16 @@ killed() {
     within 60 trail_is watching granted:a released:released:a granted:b released:released:b
 }
 
+@test "tail leaves ClickHouse alone for as long as Retry-After says" {
+    house_port=$(free_port)
+    python3 "$BATS_TEST_DIRNAME/busy_server.py" "$house_port" >"$D/asked" 3>&- &
+    house_pid=$!
+    HOLDFAST_STORE=$D/lock.db lockrun --key=a/b true
+    HOLDFAST_STORE=$D/lock.db HOLDFAST_AUDIT=clickhouse:http://127.0.0.1:$house_port/ follow
+    within 60 awk 'END { exit NR < 2 }' "$D/asked"
+    awk 'NR == 2 { exit $1 - first < 3 } { first = $1 }' "$D/asked"
+}
+
 @test "a ClickHouse user who may change no setting can read the history" {
     arbiter_start
     house_start 18

@@ -211,6 +211,14 @@ END
     done
 }
 
+@test "a put is not repeated before the store's Retry-After has passed" {
+    stub fail-put=1:slow-down
+    began=${EPOCHREALTIME/[.,]/}
+    expect 0 put one s3://fence/o -t 7 --json --strict
+    contains '"tries":2'
+    ((${EPOCHREALTIME/[.,]/} - began >= 2000000))
+}
+
 @test "a bucket with Object Lock accepts a put, also with a stamp" {
     stub object-lock
     expect 0 put one s3://fence/o -t 7

@@ -33,6 +33,7 @@ Faults of the Nth PUT (counted from 1, or "all"), as fail-put=N:HOW[,N:HOW...]:
   500-after    write, then answer with 500
   500          answer with 500 without writing
   503          the same with 503
+  slow-down    the same with 503 and Retry-After: 2
   409          the same with 409
   400          the same with 400 and the code InvalidRequest
   timeout      the same with 400 and the code RequestTimeout
@@ -336,6 +337,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.hang_up("dropped")
         elif how in ("400", "timeout"):
             self.answer(400, code="InvalidRequest" if how == "400" else "RequestTimeout")
+        elif how == "slow-down":
+            self.answer(503, [("Retry-After", "2")], code="SlowDown")
         elif how in ("500", "503", "409"):
             self.answer(int(how), code="InternalError")
         else:

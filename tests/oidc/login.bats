@@ -103,3 +103,19 @@ freezes() { on web1 timeout 60 lockctl "$@" freeze ops/ --until=1h --reason=test
     exits 69 rate_limit_exceeded on web1 lockctl login
     exits 69 'not at the provider' on web1 lockctl logout
 }
+
+@test "a login goes on after a poll without an answer, and obeys Retry-After" {
+    echo silent >fault
+    on web1 lockctl login
+    [ ! -e fault ]
+    echo busy >fault
+    began=$EPOCHSECONDS
+    on web1 lockctl login
+    ((EPOCHSECONDS - began >= 5))
+}
+
+@test "a rate limit at the provider does not end a login" {
+    echo busy >fault
+    freezes
+    [ ! -e fault ]
+}

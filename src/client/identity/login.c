@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -29,6 +30,8 @@ enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
 /* The default interval between two polls of the provider, from RFC 8628, and
  * the longest interval that we accept. */
 enum { INTERVAL_S = 5, INTERVAL_MAX_S = 60 };
+/* A login ends when so many polls in a row have had no answer about it. */
+enum { FAILED_POLLS_MAX = 5 };
 /* How long to retry a request to the arbiter. This gives the arbiter time to
  * fetch a new signing key from the provider. */
 #define ARBITER_LIMIT hf_duration_ms(20000)
@@ -69,6 +72,7 @@ struct reply {
     uint32_t interval;
     char id_token[HF_LOGIN_TOKEN_SIZE];
     char refresh_token[HF_LOGIN_TOKEN_SIZE];
+    struct hf_duration retry_after; /* from the header */
 };
 
 static const struct hf_field reply_fields[] = {
@@ -184,9 +188,14 @@ static enum hf_err save_login(const char *path, const struct login *login,
 static enum hf_err post_form(const char *url, const char *const *form,
                              struct reply *reply, struct hf_error *error)
 {
+    struct hf_duration retry_after = {0};
+    enum hf_err err;
+
     reply->error[0] = '\0';
-    if (hf_provider_ask(url, form, reply_fields, reply, error))
-        return error->code;
+    err = hf_provider_ask(url, form, reply_fields, reply, &retry_after, error);
+    reply->retry_after = retry_after;
+    if (err)
+        return err;
     if (reply->error[0])
         return hf_error_set(
             error, HF_ERR_DENIED, "the provider says %s%s%s", reply->error,
@@ -223,6 +232,23 @@ static void store_tokens(struct login *login, const struct reply *reply)
         memcpy(login->refresh_token, reply->refresh_token, HF_LOGIN_TOKEN_SIZE);
 }
 
+/* Sleep until the next poll. Returns false if a signal
+ * has interrupted that, or if the provider wants no poll before `until`. */
+static bool await_next_poll(struct hf_sys *sys, int64_t interval_s,
+                            struct hf_duration retry_after,
+                            struct hf_time until)
+{
+    int64_t asked_ms = hf_duration_to_ms_up(retry_after);
+
+    if (asked_ms &&
+        hf_time_reached(until, hf_time_add(sys->steady(sys), retry_after)))
+        return false;
+    return poll(NULL, 0,
+                (int)MAX(MIN(interval_s, INTERVAL_MAX_S) * 1000, asked_ms)) ==
+           0;
+}
+
+/* Polls as in section 3.5 of RFC 8628. */
 static enum hf_err await_user(struct hf_sys *sys, const struct reply *device,
                               struct login *login, struct hf_error *error)
 {
@@ -230,15 +256,18 @@ static enum hf_err await_user(struct hf_sys *sys, const struct reply *device,
     struct hf_time until = hf_time_add(
         sys->steady(sys), hf_duration_ms(device->expires_in * INT64_C(1000)));
     int64_t interval_s = device->interval ? device->interval : INTERVAL_S;
-    struct reply reply;
+    struct reply reply = {.error = ""};
+    unsigned failures = 0; /* in a row; each doubles the pause */
 
     do {
-        if (interval_s > INTERVAL_MAX_S)
-            interval_s = INTERVAL_MAX_S;
-        if (poll(NULL, 0, (int)interval_s * 1000) < 0)
+        enum hf_err err;
+
+        if (!await_next_poll(sys, interval_s << failures, reply.retry_after,
+                             until))
             break;
-        if (!ask_for_tokens(login, grant, "device_code", device->device_code,
-                            &reply, error)) {
+        err = ask_for_tokens(login, grant, "device_code", device->device_code,
+                             &reply, error);
+        if (!err) {
             store_tokens(login, &reply);
             if (login->id_token[0])
                 return HF_ERR_OK;
@@ -246,11 +275,15 @@ static enum hf_err await_user(struct hf_sys *sys, const struct reply *device,
                                 "the provider sent no ID token; "
                                 "oidc.scope must include openid");
         }
+        failures = err == HF_ERR_UNAVAILABLE ? failures + 1 : 0;
         if (strcmp(reply.error, "slow_down") == 0)
             interval_s += INTERVAL_S;
-        else if (strcmp(reply.error, "authorization_pending") != 0)
-            return error->code;
-    } while (!hf_time_reached(until, sys->steady(sys)));
+        else if (!failures && strcmp(reply.error, "authorization_pending") != 0)
+            return err;
+    } while (failures < FAILED_POLLS_MAX &&
+             !hf_time_reached(until, sys->steady(sys)));
+    if (failures)
+        return error->code;
     return hf_error_set(error, HF_ERR_DENIED,
                         "the code was not confirmed; run lockctl login again");
 }

@@ -37,8 +37,18 @@ static bool set_form(CURL *easy, const char *const *form)
 
 enum { QUOTE_MAX = 300 }; /* bytes of a refusal in an error */
 
+/* A rate limit says nothing about the login, whatever the form of its body. But
+ * some providers send the device flow's slow_down with that status. */
+static bool is_oauth_error(long status, const char *body)
+{
+    return status / 100 == 4 && strstr(body, "\"error\"") &&
+           (status != 429 || strstr(body, "\"slow_down\""));
+}
+
 enum hf_err hf_provider_fetch(const char *url, const char *const *form,
-                              struct hf_buf *to, struct hf_error *error)
+                              struct hf_buf *to,
+                              struct hf_duration *retry_after,
+                              struct hf_error *error)
 {
     char why[CURL_ERROR_SIZE];
     const struct hf_curl_options options = {.url = url,
@@ -63,6 +73,8 @@ enum hf_err hf_provider_fetch(const char *url, const char *const *form,
         curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
     result = curl_easy_perform(easy);
     curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+    if (retry_after)
+        *retry_after = hf_curl_retry_after(easy);
     curl_easy_cleanup(easy);
     if (result == CURLE_PEER_FAILED_VERIFICATION && !has_own_ca)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
@@ -73,8 +85,7 @@ enum hf_err hf_provider_fetch(const char *url, const char *const *form,
         return hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot read %s: %s",
                             url, hf_curl_why(result, why));
     body = to->size ? to->data : "";
-    if (status != 200 &&
-        !(form && status / 100 == 4 && strstr(body, "\"error\"")))
+    if (status != 200 && !(form && is_oauth_error(status, body)))
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "%s answers with status %ld%s%.*s", url, status,
                             *body ? ": " : "", QUOTE_MAX, body);
@@ -83,12 +94,13 @@ enum hf_err hf_provider_fetch(const char *url, const char *const *form,
 
 enum hf_err hf_provider_ask(const char *url, const char *const *form,
                             const struct hf_field *fields, void *record,
+                            struct hf_duration *retry_after,
                             struct hf_error *error)
 {
     struct hf_buf body = HF_BUF_INIT(HF_PROVIDER_ANSWER_MAX);
     enum hf_err err;
 
-    err = hf_provider_fetch(url, form, &body, error);
+    err = hf_provider_fetch(url, form, &body, retry_after, error);
     if (!err && hf_field_decode(fields, body.size ? body.data : "{}",
                                 body.size ? body.size : 2, record, error))
         err = hf_error_set(error, HF_ERR_UNAVAILABLE, "the answer of %s: %s",
@@ -115,7 +127,7 @@ enum hf_err hf_provider_discover(const char *issuer,
 
     snprintf(url, sizeof(url), "%.1024s%s.well-known/openid-configuration",
              issuer, size && issuer[size - 1] == '/' ? "" : "/");
-    if (hf_provider_ask(url, NULL, fields, provider, error))
+    if (hf_provider_ask(url, NULL, fields, provider, NULL, error))
         return error->code;
     if (strcmp(provider->issuer, issuer) != 0)
         return hf_error_set(

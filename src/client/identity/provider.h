@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/field.h"
+#include "base/time.h"
 
 enum { HF_URL_SIZE = 1024, HF_PROVIDER_ANSWER_MAX = 256 * 1024 };
 
@@ -27,15 +28,20 @@ struct hf_provider {
  * GET `url`, or POST to it if `form` is not NULL. `form` alternates names and
  * values, and ends with NULL. The body of the answer is appended to `to`. For a
  * POST, a status from 400 to 499 is not an error here if the body has OAuth's
- * member "error", which explains the refusal. Errors: UNAVAILABLE, NOMEM. The
- * two functions below have the same errors.
+ * member "error", which explains the refusal; a rate limit is an error, though.
+ * Even then *retry_after gets the pause that the provider asks for, or 0; it
+ * may be NULL. Errors: UNAVAILABLE, NOMEM. The two functions below have the
+ * same errors.
  */
 enum hf_err hf_provider_fetch(const char *url, const char *const *form,
-                              struct hf_buf *to, struct hf_error *error);
+                              struct hf_buf *to,
+                              struct hf_duration *retry_after,
+                              struct hf_error *error);
 /* Like hf_provider_fetch, but decode the JSON body into `record` according to
  * `fields`. */
 enum hf_err hf_provider_ask(const char *url, const char *const *form,
                             const struct hf_field *fields, void *record,
+                            struct hf_duration *retry_after,
                             struct hf_error *error);
 /* Fetch the metadata of `issuer`, as in section 4 of OpenID Connect Discovery
  * 1.0. */

@@ -626,7 +626,6 @@ static bool https_send_and_wait(struct hf_http_client *self, size_t address,
 static void handle_answer(struct transfer *transfer)
 {
     struct host *host = transfer->host;
-    curl_off_t after = 0;
     long status = 0;
     char *ip = NULL, name[80];
     struct curl_header *header;
@@ -638,11 +637,9 @@ static void handle_answer(struct transfer *transfer)
                  hf_escape_cut(name, sizeof(name), header->value,
                                strlen(header->value)));
     curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
-    curl_easy_getinfo(transfer->easy, CURLINFO_RETRY_AFTER, &after);
     curl_easy_getinfo(transfer->easy, CURLINFO_PRIMARY_IP, &ip);
     transfer->call->status = (int)status;
-    if (after > 0 && after <= UINT16_MAX)
-        transfer->call->retry_after = hf_duration_ms(1000 * after);
+    transfer->call->retry_after = hf_curl_retry_after(transfer->easy);
     /* If the remembered IP address has worked, keep using it, so that its
      * connection is reused. */
     host->uses_last_ip = transfer->connect_to && status < 500;
