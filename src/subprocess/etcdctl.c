@@ -7,6 +7,8 @@
 #include <string.h>
 
 enum { ARGV_SIZE = 18 };
+/* A longer list of members may not have fitted into the text of a child. */
+enum { LIST_BYTES_MAX = 4000 };
 
 static void prepare(const struct etcdctl *etcdctl, const char *const *words,
                     const char *argv[ARGV_SIZE])
@@ -102,12 +104,22 @@ enum hf_err etcdctl_list(const struct etcdctl *etcdctl,
                          struct etcdctl_members *to, struct hf_error *error)
 {
     char *rest = to->child.text;
+    bool is_cut;
 
     to->count = 0;
     if (etcdctl_run(etcdctl, &to->child, CHILD_ARGV("member", "list"), error))
         return error->code;
+    is_cut = strlen(rest) > LIST_BYTES_MAX;
     while (rest && to->count < ETCDCTL_MEMBERS_MAX)
         to->count += read_member(strsep(&rest, "\n"), &to->at[to->count]);
+    if (is_cut || (rest && *rest)) {
+        to->count = 0;
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "etcdctl member list prints more than %d members or "
+            "%d bytes; remove members, or some of their URLs",
+            ETCDCTL_MEMBERS_MAX, LIST_BYTES_MAX);
+    }
     if (!to->count)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "etcdctl lists no members");

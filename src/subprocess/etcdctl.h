@@ -41,7 +41,8 @@ enum hf_err etcdctl_run(const struct etcdctl *etcdctl, struct child *child,
 pid_t etcdctl_start(const struct etcdctl *etcdctl, const struct child *child,
                     const char *const *words);
 /* Lists at least one member, by running to->child, which the caller prepares.
- * After an error, which is as for etcdctl_run, the list is empty. */
+ * After an error the list is empty. Errors: those of etcdctl_run, and CONFIG if
+ * the list does not fit. */
 enum hf_err etcdctl_list(const struct etcdctl *etcdctl,
                          struct etcdctl_members *to, struct hf_error *error);
 

@@ -22,6 +22,7 @@ unit_programs = \
 	tests/unit/test_epochs \
 	tests/unit/test_err \
 	tests/unit/test_escape \
+	tests/unit/test_etcdctl \
 	tests/unit/test_failover \
 	tests/unit/test_fence_file \
 	tests/unit/test_fence_rule \
@@ -250,6 +251,7 @@ tests_unit_test_sys_fake_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_time_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_period_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a $(HF_API_LIBS) \
 	$(HF_BASE_LIBS)
+tests_unit_test_etcdctl_LDADD = $(HF_UNIT_LIBS) src/subprocess/libhf_subprocess.a $(HF_BASE_LIBS)
 tests_unit_test_utc_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_utf8_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_wire_LDFLAGS = $(HF_NTH_MALLOC)
