@@ -2,10 +2,10 @@
 # Helpers for a PostgreSQL server per test file, on a socket in its own directory. Load this
 # file after lib.bash. Call pg_start in setup_file, and pg_stop in teardown_file.
 
-# Prints the directory with the programs of the newest installed server.
+# Prints the directory with the programs of the newest installed server, or HF_PG_BIN.
 pg_bin() {
     local folder newest=
-    for folder in /usr/lib/postgresql/*/bin /usr/local/pgsql/bin; do
+    for folder in ${HF_PG_BIN:-/usr/lib/postgresql/*/bin /usr/local/pgsql/bin}; do
         [ ! -x "$folder/postgres" ] || newest=$folder
     done
     [ -n "$newest" ] || { echo 'no PostgreSQL server here'; return 1; }

@@ -57,7 +57,11 @@ is_restored() {
     expect 0 init t
     contains 'add --schema=holdfast to pg_dump --schema, or run pg init before the restore'
     fenced 'INSERT INTO t VALUES (1)'
-    restore() { pg_restore -U postgres --clean --if-exists --single-transaction -d copy; }
+    restore() {
+        pg_restore -U postgres --clean --if-exists --single-transaction -d copy
+        # PostgreSQL 13 restores the schema public without its default rights.
+        admin -d copy -c 'GRANT USAGE ON SCHEMA public TO app'
+    }
     pg_dump -Fc --schema=public --schema=holdfast | restore
     PGDATABASE=copy is_restored
     admin -c 'DROP DATABASE copy' -c 'CREATE DATABASE copy OWNER app'

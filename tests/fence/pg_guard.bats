@@ -251,6 +251,8 @@ together() {
 # Prints one psql command per line. Each is run with an outdated token and then with the
 # current one.
 ways() {
+    [ "$(sql -c 'SHOW server_version_num')" -lt 150000 ] ||
+        echo "MERGE INTO t USING (VALUES (1)) s (id) ON t.id = s.id WHEN MATCHED THEN UPDATE SET v = 'm'"
     cat <<'S'
 INSERT INTO t VALUES (10, 'x')
 UPDATE t SET v = 'x'
@@ -259,7 +261,6 @@ DELETE FROM t WHERE id = 1
 TRUNCATE t
 INSERT INTO t VALUES (1, 'x') ON CONFLICT (id) DO UPDATE SET v = 'y'
 INSERT INTO t VALUES (1, 'x') ON CONFLICT DO NOTHING
-MERGE INTO t USING (VALUES (1)) s (id) ON t.id = s.id WHEN MATCHED THEN UPDATE SET v = 'm'
 WITH w AS (UPDATE t SET v = 'w' RETURNING id) SELECT count(*) FROM w
 COPY t (id, v) FROM PROGRAM 'echo 20,x' (FORMAT csv)
 BEGIN; CREATE TEMP TABLE s AS SELECT 30 AS id; INSERT INTO t SELECT id, 's' FROM s; COMMIT
