@@ -30,6 +30,13 @@ enum hf_err hf_yaml_error(const struct hf_yaml *yaml, struct hf_yaml_mark mark,
     va_start(args, format);
     vsnprintf(sentence, sizeof(sentence), format, args);
     va_end(args);
+    if (yaml->no_break_space.line)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s:%u:%u: %s; at %u:%u is a no-break space, which "
+                            "YAML does not take for a blank",
+                            yaml->file, mark.line, mark.column, sentence,
+                            yaml->no_break_space.line,
+                            yaml->no_break_space.column);
     return hf_error_set(error, HF_ERR_CONFIG, "%s:%u:%u: %s", yaml->file,
                         mark.line, mark.column, sentence);
 }
@@ -56,6 +63,13 @@ static enum hf_err syntax_error(const struct hf_yaml *yaml,
         return hf_yaml_error(
             yaml, mark, error,
             "YAML does not allow a tab here; indent with blanks");
+    if (strcmp(context, "while scanning a simple key") == 0)
+        return hf_yaml_error(
+            yaml, mark_of(parser->context_mark), error,
+            "expected \"name: value\", with a blank after the colon");
+    if (strcmp(context, "while scanning an alias") == 0)
+        return hf_yaml_error(yaml, mark_of(parser->context_mark), error,
+                             "put a value that begins with * in quotes");
     if (parser->context &&
         parser->context_mark.line != parser->problem_mark.line)
         return hf_yaml_error(yaml, mark, error, "%s%s%s (started in line %u)",
@@ -70,14 +84,17 @@ static enum hf_err syntax_error(const struct hf_yaml *yaml,
  * Check every character before libyaml sees it. Refuse characters that libyaml
  * accepts but that are invisible to a person who reviews the file. Also refuse
  * invalid UTF-8 and control characters here, so that the message can give their
- * line and column.
+ * line and column. Sets yaml->no_break_space.
  */
-static enum hf_err check_characters(const struct hf_yaml *yaml,
-                                    const char *bytes, size_t size,
-                                    struct hf_error *error)
+static enum hf_err check_characters(struct hf_yaml *yaml, const char *bytes,
+                                    size_t size, struct hf_error *error)
 {
     struct hf_yaml_mark mark = {1, 1};
+    bool is_in_comment = false;
 
+    if (hf_is_utf16(bytes, size))
+        return hf_yaml_error(yaml, mark, error,
+                             "the file is in UTF-16; save it as UTF-8");
     for (size_t at = 0; at < size;) {
         uint32_t code;
         size_t length = hf_utf8_read(bytes + at, size - at, &code);
@@ -93,6 +110,9 @@ static enum hf_err check_characters(const struct hf_yaml *yaml,
                                  "the invisible character U+%04X is not "
                                  "allowed",
                                  (unsigned int)code);
+        is_in_comment = !is_break && (is_in_comment || code == '#');
+        if (code == 0xA0 && !is_in_comment && !yaml->no_break_space.line)
+            yaml->no_break_space = mark;
         at += length;
         mark.column++;
         if (is_break && !(code == '\r' && at < size && bytes[at] == '\n')) {

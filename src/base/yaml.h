@@ -56,6 +56,9 @@ struct hf_yaml {
     /* All nodes. This array and `text` are owned by the struct. */
     struct hf_yaml_node *nodes;
     char *text;
+    /* The first U+00A0 outside a comment; its line is 0 if there is none. It
+     * looks like a blank, so every error points to it. */
+    struct hf_yaml_mark no_break_space;
 };
 
 /*

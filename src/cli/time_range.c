@@ -9,7 +9,8 @@
 
 #include "base/duration.h"
 
-enum { DAY_S = 86400 };
+#define DIGITS "0123456789"
+enum { DAY_S = 86400, TEXT_SIZE = 80 };
 
 /* A day and a time of day as the user wrote them, before they are resolved to a
  * point in time. */
@@ -91,7 +92,7 @@ static bool read_time(const char **at, struct written *to)
             to->unit_ms /= 10;
             to->day_ms += to->unit_ms * read_digits(at, 1, 1);
         }
-        *at += strspn(*at, "0123456789");
+        *at += strspn(*at, DIGITS);
     }
     (void)skip(at, " ");
     return hour >= 0 && hour < 24 && minute >= 0 && minute < 60 &&
@@ -106,7 +107,7 @@ static bool read_written(const char *at, struct written *to)
         to->days_ago = 1;
     else if (skip(&at, "tomorrow"))
         to->is_tomorrow = true;
-    else if (strspn(at, "0123456789") != 4)
+    else if (strspn(at, DIGITS) != 4)
         return read_time(&at, to) && !*at;
     else if (!read_date(&at, &to->date))
         return false;
@@ -184,44 +185,119 @@ static enum hf_err resolve(struct written *written, time_t now,
     return HF_ERR_OK;
 }
 
-/* Parses "now", "90m ago" or "90m" as a duration before now. A bare number
- * such as 18 is refused, because the user probably meant 18:00. */
-static bool read_age(const char *text, struct hf_duration *age)
+/* Copies `text` with single blanks between its words, and none around them. A
+ * text that is too long for a time becomes "". */
+static void tidy(const char *text, char to[TEXT_SIZE])
 {
-    size_t size = strcspn(text, " ");
-    char number[32];
+    size_t size = 0;
 
-    age->ns = 0;
+    for (bool has_gap = false; *text && size + 2 < TEXT_SIZE;) {
+        /* Web pages and calendars put no-break spaces into times. */
+        if (skip(&text, " ") || skip(&text, "\t") || skip(&text, "\r") ||
+            skip(&text, "\n") || skip(&text, "\u00a0")) {
+            has_gap = size > 0;
+            continue;
+        }
+        if (has_gap)
+            to[size++] = ' ';
+        to[size++] = *text++;
+        has_gap = false;
+    }
+    to[*text ? 0 : size] = '\0';
+}
+
+static bool is_number(const char *text)
+{
+    return *text && !text[strspn(text, DIGITS ".")];
+}
+
+/*
+ * Parses "now", "90m ago", "in 90m" or "90m" as the milliseconds from now. The
+ * last lies in the future if `is_next`. A bare number such as 18 is refused,
+ * because the user probably meant 18:00.
+ */
+static bool read_distance(const char *text, bool is_next, int64_t *ms)
+{
+    bool has_in = skip(&text, "in ");
+    size_t size = strcspn(text, " ");
+    bool has_ago = !has_in && strcasecmp(text + size, " ago") == 0;
+    struct hf_duration duration = {0};
+    char number[TEXT_SIZE];
+
     snprintf(number, sizeof(number), "%.*s", (int)size, text);
-    return strcmp(text, "now") == 0 ||
-           (size < sizeof(number) &&
-            (strcmp(text + size, " ago") == 0 ||
-             (!text[size] && text[strspn(text, "0123456789.")])) &&
-            !hf_duration_parse(number, age, NULL));
+    if (strcasecmp(text, "now") != 0 &&
+        ((!has_ago && (text[size] || is_number(number))) ||
+         hf_duration_parse(number, &duration, NULL)))
+        return false;
+    *ms = duration.ns / 1000000;
+    if (has_ago || (!has_in && !is_next))
+        *ms = -*ms;
+    return true;
+}
+
+/* Returns what to write instead of a text that is not a time. */
+static const char *advice_for(const char *text, bool is_next)
+{
+    const char *rest = text + strspn(text, DIGITS);
+    const char *word = rest + strspn(rest, " ");
+    const char *after_date = text;
+    struct tm date = {0};
+    bool has_date = read_date(&after_date, &date);
+
+    if (*text == '@')
+        return "after @ come the seconds since 1970, not milliseconds";
+    if (!has_date && date.tm_mon >= 0 && date.tm_mday >= 0)
+        return "there is no such day; the order is YYYY-MM-DD";
+    if (!has_date && rest > text && strspn(rest, "-/.") &&
+        strcspn(rest + 1, "-/.") < strcspn(rest + 1, " "))
+        return "write the day as YYYY-MM-DD";
+    if (is_number(text))
+        return "add a unit, as in 18h, or minutes, as in 18:00";
+    if (has_date || strchr(text, ':') || !strcasecmp(word, "am") ||
+        !strcasecmp(word, "pm"))
+        return "write HH:MM from 00:00 to 23:59; before it may come "
+               "YYYY-MM-DD, today, yesterday or tomorrow, and after it Z or an "
+               "offset such as +02:00";
+    if (rest > text)
+        return "write a duration in the units d, h, m and s, without blanks, "
+               "as in 1h30m";
+    return is_next ? "try 2h, 18:30, \"tomorrow 06:00\" or 2030-01-31T18:30"
+                   : "try 90m, \"yesterday 02:13\" or 2026-06-01T02:13:00Z";
+}
+
+/* Parses every form of a time. `is_next` says that a duration, or a time of day
+ * without a day, lies in the future. Errors: USAGE. */
+static enum hf_err parse(const char *typed, int64_t now_ms, bool is_next,
+                         struct hf_time_range *range, struct hf_error *error)
+{
+    struct written written = {.days_ago = -1, .is_next = is_next};
+    struct hf_duration duration;
+    char text[TEXT_SIZE];
+    int64_t distance_ms;
+
+    tzset();
+    tidy(typed, text);
+    if (read_distance(text, is_next, &distance_ms)) {
+        range->first_ms = range->last_ms = now_ms + distance_ms;
+    } else if (text[0] == '@' && is_number(text + 1) &&
+               !hf_duration_parse(text + 1, &duration, NULL)) {
+        range->first_ms = duration.ns / 1000000;
+        range->last_ms = range->first_ms + (strchr(text, '.') ? 0 : 999);
+    } else if (!read_written(text, &written)) {
+        return hf_error_set(error, HF_ERR_USAGE, "\"%.64s\" is not a time; %s",
+                            typed, advice_for(text, is_next));
+    } else if (resolve(&written, now_ms / 1000, range, error)) {
+        return hf_error_wrap(error, "\"%.64s\"", typed);
+    }
+    return HF_ERR_OK;
 }
 
 enum hf_err hf_time_range_parse(int64_t now_ms, const char *option,
                                 const char *text, struct hf_time_range *range,
                                 struct hf_error *error)
 {
-    struct written written = {.days_ago = -1};
-    struct hf_duration duration;
-
-    tzset();
-    if (read_age(text, &duration)) {
-        range->first_ms = range->last_ms = now_ms - duration.ns / 1000000;
-    } else if (text[0] == '@' &&
-               !hf_duration_parse(text + 1, &duration, NULL)) {
-        range->first_ms = duration.ns / 1000000;
-        range->last_ms = range->first_ms + (strchr(text, '.') ? 0 : 999);
-    } else if (!read_written(text, &written)) {
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "%s: \"%.64s\" is not a time; try 90m, "
-                            "\"yesterday 02:13\" or 2026-06-01T02:13:00Z",
-                            option, text);
-    } else if (resolve(&written, now_ms / 1000, range, error)) {
-        return hf_error_wrap(error, "%s: \"%.64s\"", option, text);
-    }
+    if (parse(text, now_ms, false, range, error))
+        return hf_error_wrap(error, "%s", option);
     if (range->first_ms > now_ms || range->last_ms <= 0)
         return hf_error_set(error, HF_ERR_USAGE, "%s: %s is %s", option,
                             hf_local_time_print(range->first_ms).text,
@@ -235,23 +311,10 @@ enum hf_err hf_time_range_parse(int64_t now_ms, const char *option,
 enum hf_err hf_time_parse_future(const char *text, int64_t now_ms, int64_t *ms,
                                  struct hf_error *error)
 {
-    struct written written = {.days_ago = -1, .is_next = true};
     struct hf_time_range range = {0};
-    struct hf_duration duration;
 
-    tzset();
-    /* A duration needs a unit. A bare 18 would mean seconds, but the user
-     * probably meant 18:00. */
-    if (text[strspn(text, "0123456789.")] &&
-        !hf_duration_parse(text, &duration, NULL))
-        range.first_ms = now_ms + duration.ns / 1000000;
-    else if (!read_written(text, &written))
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "\"%.64s\" is not a time; write 2h, 18:30, "
-                            "\"tomorrow 06:00\" or 2030-01-31T18:30",
-                            text);
-    else if (resolve(&written, now_ms / 1000, &range, error))
-        return hf_error_wrap(error, "\"%.64s\"", text);
+    if (parse(text, now_ms, true, &range, error))
+        return error->code;
     *ms = range.first_ms;
     return HF_ERR_OK;
 }

@@ -33,11 +33,11 @@ enum hf_err hf_time_range_parse(int64_t now_ms, const char *option,
                                 struct hf_error *error);
 
 /*
- * Parses a time in the future into *ms. It is either a duration from `now_ms`,
- * or a day, a time of day or both, as for hf_time_range_parse. The day may be
- * "tomorrow". A day alone means its beginning, and a time alone its next
- * occurrence. With a day, the result may lie in the past; that is not checked
- * here. Errors: USAGE.
+ * Parses a time in the future into *ms. The forms are those of
+ * hf_time_range_parse, "in 90m", and the day "tomorrow". A duration lies after
+ * `now_ms`, a day alone means its beginning, and a time alone its next
+ * occurrence. The result may lie in the past; that is not checked here. Errors:
+ * USAGE.
  */
 enum hf_err hf_time_parse_future(const char *text, int64_t now_ms, int64_t *ms,
                                  struct hf_error *error);

@@ -335,6 +335,26 @@ job_ends_well() {
     done
 }
 
+@test "a token may be in quotes, or in a file from Windows" {
+    serve
+    line=$(token)
+    for pasted in "\"$line\"" "\`$line\`" $'\xef\xbb\xbf'"$line" "$line"$'\xc2\xa0'; do
+        joins web1 - --dry-run <<<"$pasted"
+    done
+    iconv -t UTF-16 <<<"$line" | joins web1 - --dry-run
+}
+
+@test "the end of a token is written like any other time" {
+    serve
+    end=$(date -d '+30 days' +%F)
+    token --ttl="$end 12:00Z"
+    lockctl join-token ls --json >created
+    left_ms=$(($(grep -oP '"expires_ms":\K\d+' created) - $(date -d "$end 12:00Z" +%s000)))
+    ((left_ms > -1000 && left_ms < 60000))
+    exits 64 'is in the past' token --ttl=2020-01-01
+    exits 64 'write the day as YYYY-MM-DD' token --ttl=31.01.2030
+}
+
 # ---- one enrollment for each name ----
 
 @test "L45: a reinstalled host gets its name back, and its earlier certificates end" {

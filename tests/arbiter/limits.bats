@@ -77,6 +77,9 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     local zone=NOON$(($(date +%-H) - 12))
     TZ=$zone exits 0 "\"until_ms\":$(TZ=$zone date -d 'tomorrow 06:00' +%s)000" \
         lockctl freeze -n t/ --reason=x --until='tomorrow 06:00' --json
+    end=$((EPOCHSECONDS + 3600))
+    exits 0 "\"until_ms\":${end}000" lockctl freeze -n t/ --reason=x --until="@$end" --json
+    lockctl freeze -n t/ --reason=x --until=' in 2h'
     for bad in 18 soon today 25:00 2030-02-30T10:00 2020-01-01T10:00 400d forever; do
         exits 64 '' lockctl freeze t/ --reason=x --until=$bad
     done
@@ -84,9 +87,9 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     exits 64 --all-keys lockctl freeze '' --until=1h --reason=x
     exits 64 'a prefix ends with a slash' lockctl freeze shop --until=1h --reason=x
     exits 0 '"freezes":[]' lockctl ls --frozen --json
-    lockctl freeze t/ --until=2h --reason=first
-    lockctl freeze t/ --until=1h --reason=$'second\e[2J'
-    lockctl thaw -n t/
+    lockctl freeze t/ --until=1h --reason=first
+    lockctl freeze t/ --until=2h --reason=$'second\e[2J'
+    lockctl thaw -n t/ --reason=first
     exits 87 second lockrun --key=t/k -- true
     [[ $output$(lockctl ls --frozen; lockctl show t/k; lockrun --dry-run --key=t/k true) != *$'\e'* ]]
 }

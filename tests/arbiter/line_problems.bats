@@ -30,6 +30,17 @@ has_no_problem() { exits 0 '' operator jobs --check; }
     has_no_problem
 }
 
+@test "a crontab in UTF-16, or one that is too large to be read whole, is a problem" {
+    write_crontab web1 '0 3 * * * root true # job: a'
+    cp web1/etc/cron.d/app good
+    iconv -t UTF-16 good >web1/etc/cron.d/app
+    syncs web1
+    has_problem 'is in UTF-16'
+    { cat good; seq -f '# %0900g' 1200; } >web1/etc/cron.d/app
+    syncs web1
+    has_problem 'more than 1 MiB'
+}
+
 @test "a file that cron ignores or misreads is a problem that names the cause" {
     write_crontab web1 '0 3 * * * root true # job: a'
     cp web1/etc/cron.d/app good

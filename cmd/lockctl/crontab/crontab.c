@@ -54,8 +54,7 @@ static void apply_variable(struct crontab_settings *settings, const char *name,
     else if (hf_word_index("HOME LOCKRUN_SHELL MAILFROM MAILTO PATH SHELL", " ",
                            name) < 0)
         settings->variables_digest =
-            hf_fnv(hf_fnv(settings->variables_digest, name, strlen(name) + 1),
-                   value, strlen(value) + 1);
+            hf_fnv_text(hf_fnv_text(settings->variables_digest, name), value);
     if (strcmp(name, "SHELL") != 0)
         return;
     settings->has_lockrun_as_shell = strcmp(basename(value), "lockrun") == 0;
@@ -180,7 +179,9 @@ static void read_job(char *text, struct crontab_line *line)
     else
         split_command(text, line);
     if (!crontab_times_of(line).is_valid)
-        line->flaw = "has no valid schedule";
+        line->flaw = strstr(line->schedule, "\u00a0")
+                         ? "has a no-break space in its schedule"
+                         : "has no valid schedule";
 }
 
 /* Ends the line at *rest with a NUL, and returns it. Moves *rest to the next,

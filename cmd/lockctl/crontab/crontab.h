@@ -73,6 +73,8 @@ struct crontab {
     int64_t changed_ms;
     /* Somebody can write lines into it for a user that is not their own. */
     bool has_other_writers;
+    bool is_utf16;     /* `text` has only the file's ASCII characters. */
+    bool is_too_large; /* `text` is only the file's beginning. */
     struct crontab *next;
 
     /* Why cron runs none of its lines, or "". The caller may have found a

@@ -2,6 +2,7 @@
 /* Reads the crontabs of this machine; see host.h. */
 #include "cmd/lockctl/crontab/host.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/utf8.h"
 #include "base/words.h"
 #include "cli/user.h"
 #include "cmd/lockctl/crontab/file_rules.h"
@@ -119,14 +121,35 @@ static int add_text(struct cron_host *host, const struct crontab *model,
         model->user[0] && hf_begins_with(text, HEADER) ? HEADER_LINES : 0);
 }
 
-/* Only the beginning of a huge file counts, so that its owner cannot stop the
- * sync of other users. */
-static int add_from(struct cron_host *host, const struct crontab *model, int fd)
+/* Keeps the ASCII characters of UTF-16. They show which jobs were meant. */
+static void narrow(struct hf_buf *text)
+{
+    char *to = text->data;
+
+    for (size_t i = 0; i < text->size; i++) {
+        if (text->data[i] && isascii(text->data[i]))
+            *to++ = text->data[i];
+    }
+    *to = '\0';
+}
+
+/* Only the whole lines at the beginning of a huge file count, so that its owner
+ * cannot stop the sync of other users. */
+static int add_from(struct cron_host *host, struct crontab *model, int fd)
 {
     struct hf_buf text = HF_BUF_INIT(CRONTAB_BYTES_MAX);
     int errnum = hf_read_all(fd, &text);
+    char *last_newline;
 
-    if (!errnum || errnum == EFBIG)
+    if (hf_is_utf16(text.data, text.size)) {
+        narrow(&text);
+        model->is_utf16 = true;
+    }
+    model->is_too_large = errnum == EFBIG;
+    last_newline = model->is_too_large ? strrchr(text.data, '\n') : NULL;
+    if (last_newline)
+        last_newline[1] = '\0';
+    if (!errnum || model->is_too_large)
         errnum = add_text(host, model, text.data);
     hf_buf_clear(&text);
     return errnum;

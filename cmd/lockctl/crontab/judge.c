@@ -30,6 +30,8 @@ void judge_file(const struct crontab_line *line, const struct cron_reporter *to)
 {
     const struct crontab *crontab = line->crontab;
     const struct check checks[] = {
+        {crontab->is_utf16, FAULT_UTF16},
+        {crontab->is_too_large, FAULT_TOO_LARGE},
         {crontab->has_byte_order_mark, FAULT_BYTE_ORDER_MARK},
         {crontab->has_carriage_returns, FAULT_CARRIAGE_RETURNS},
         {crontab->daemon.is_systemd && crontab->lockrun_number,

@@ -132,25 +132,35 @@ static enum hf_err enroll(struct lockctl *ctl, const struct hf_join_line *token,
     return err;
 }
 
-/* Reads the token into `to`, without the white space that a mail or an editor
- * may have put around it or into it. A token that is too long is cut. */
+/* A token has only visible ASCII characters, and no quotation marks. */
+static bool may_be_in_token(char byte)
+{
+    return byte > ' ' && byte <= '~' && !strchr("\"'`", byte);
+}
+
+/* Reads the token into `to`, without what a mail, a chat or an editor may have
+ * put around it or into it: white space, quotes, a byte order mark, and the
+ * NULs of UTF-16. A token that is too long is cut. */
 static void read_token(struct lockctl *ctl, char to[HF_JOIN_LINE_SIZE + 1])
 {
     const char *text = ctl->opts.operands[0];
-    char input[2 * HF_JOIN_LINE_SIZE] = "";
+    const char *end = text + strlen(text);
+    char input[4 * HF_JOIN_LINE_SIZE] = "";
     bool is_terminal = isatty(STDIN_FILENO);
     size_t size = 0;
 
     if (strcmp(text, "-") == 0) {
         text = input;
-        if (is_terminal || ctl->is_in_shell)
+        if (is_terminal || ctl->is_in_shell) {
             (void)lockctl_ask(ctl, is_terminal ? "Join token: " : "", input,
                               sizeof(input));
-        else
-            input[fread(input, 1, sizeof(input) - 1, stdin)] = '\0';
+            end = input + strlen(input);
+        } else {
+            end = input + fread(input, 1, sizeof(input), stdin);
+        }
     }
-    for (; *text && size < HF_JOIN_LINE_SIZE; text++) {
-        if (!isspace((unsigned char)*text))
+    for (; text < end && size < HF_JOIN_LINE_SIZE; text++) {
+        if (may_be_in_token(*text))
             to[size++] = *text;
     }
     to[size] = '\0';

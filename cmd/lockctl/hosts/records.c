@@ -8,10 +8,12 @@
 #include <string.h>
 
 #include "api/fields.h"
+#include "base/duration.h"
 #include "base/utc.h"
 #include "base/words.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
+#include "cli/time_range.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/lockctl.h"
 #include "cmd/lockctl/context/output.h"
@@ -28,6 +30,24 @@ static void print_answer(struct lockctl *ctl)
     hf_json_end_line(&json);
 }
 
+/* As in every other --ttl, a bare number is seconds. Errors: USAGE. */
+static enum hf_err read_ttl(struct lockctl *ctl, int64_t *ttl_ms,
+                            struct hf_error *error)
+{
+    int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000, until_ms;
+    struct hf_duration duration;
+
+    if (!hf_duration_parse(ctl->options.ttl, &duration, NULL))
+        until_ms = now_ms + hf_duration_to_ms_up(duration);
+    else if (hf_time_parse_future(ctl->options.ttl, now_ms, &until_ms, error))
+        return error->code;
+    *ttl_ms = until_ms - now_ms;
+    if (until_ms < now_ms)
+        return hf_error_set(error, HF_ERR_USAGE, "%s is in the past",
+                            hf_local_time_print(until_ms).text);
+    return HF_ERR_OK;
+}
+
 int lockctl_join_token_create(struct lockctl *ctl)
 {
     struct hf_request *request =
@@ -42,9 +62,9 @@ int lockctl_join_token_create(struct lockctl *ctl)
         options->uses.is_given ? (uint32_t)options->uses.number : 1;
     in->token.replaces = options->replaces;
     in->token.is_ephemeral = options->is_ephemeral;
-    in->ttl_ms = options->ttl.is_given
-                     ? hf_duration_to_ms_up(options->ttl.duration)
-                     : TTL_DEFAULT_MS;
+    in->ttl_ms = TTL_DEFAULT_MS;
+    if (options->ttl && read_ttl(ctl, &in->ttl_ms, &error))
+        return lockctl_failf(error.code, "--ttl: %s", error.text);
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);
     if (options->is_json)

@@ -315,9 +315,10 @@ static const struct hf_opt join_token_options[] = {
         .most = HF_JOIN_USES_MAX,
         .summary = "Let N hosts enroll (default: 1).",
         .help = "How many hosts may enroll with the token; the default is 1.")
-    OPT(ttl, DURATION, .names = "ttl", .argument = "TIME",
+    OPT(ttl, TEXT, .names = "ttl", .argument = "TIME",
         .summary = "Let the token expire after TIME (default: 24h).",
-        .help = "How long the token is valid, up to 365d; the default is 24h.")
+        .help = "How long the token is valid, up to 365d, or until when, as for "
+                "freeze --until. The default is 24h.")
     OPT(replaces, FLAG, .names = "replace",
         .summary = "Let a reinstalled or revoked host get its name back.",
         .help = "Allow the name even if it is in use or was revoked. Using "

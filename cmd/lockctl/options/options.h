@@ -40,7 +40,7 @@ struct lockctl_options {
     struct hf_opt_duration ready_wait;
     struct hf_opt_duration max_time;
     struct hf_opt_duration max_age;
-    struct hf_opt_duration ttl;
+    const char *ttl;
     const char *why;
     bool is_json;
     bool is_html;

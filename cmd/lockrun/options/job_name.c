@@ -35,13 +35,14 @@ enum hf_err job_name_read(const char *line, char name[JOB_NAME_SIZE],
     if (!at)
         return HF_ERR_OK;
     at += strspn(at, BLANKS);
-    size = strspn(at, ALPHANUMERIC "._-");
-    if (!strspn(at, ALPHANUMERIC) || size >= JOB_NAME_SIZE ||
-        at[size + strspn(at + size, BLANKS)])
+    /* The names that lockrun derives from programs have these characters. */
+    size = strspn(at, ALPHANUMERIC "._+-");
+    if (*at == '-' || strcspn(at, ALPHANUMERIC) >= size ||
+        size >= JOB_NAME_SIZE || at[size + strspn(at + size, BLANKS)])
         return hf_error_set(
             error, HF_ERR_USAGE,
             "\"# job:\" must be followed only by a name of up to 64 letters, "
-            "digits and . _ - that begins with a letter or digit");
+            "digits and . _ + - that has a letter or digit, and no - in front");
     snprintf(key, sizeof(key), "/%.*s", (int)size, at);
     if (hf_key_slot(key))
         return hf_error_set(
