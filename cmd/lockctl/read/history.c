@@ -280,32 +280,90 @@ static void set_record(struct history_run *entry,
     hf_run_derive(run);
 }
 
+static int compare_grant(const struct hf_run *run, uint64_t token,
+                         const uint8_t grant[HF_GRANT_ID_SIZE])
+{
+    if (run->token != token)
+        return run->token < token ? -1 : 1;
+    return memcmp(run->who.grant, grant, HF_GRANT_ID_SIZE);
+}
+
+/* Compares two positions in the list `runs`. */
+static int by_grant(const void *left, const void *right, void *runs)
+{
+    const struct history_run *list = runs;
+    size_t a = *(const size_t *)left, b = *(const size_t *)right;
+    int order =
+        compare_grant(&list[a].run, list[b].run.token, list[b].run.who.grant);
+
+    return order ? order : (a > b) - (a < b);
+}
+
+/* Returns the first run that `info` describes, or NULL. `sorted` has `count`
+ * positions in `list`, in the order of by_grant. */
+static struct history_run *find_run(struct history_run *list,
+                                    const size_t *sorted, size_t count,
+                                    const struct hf_hold_info *info)
+{
+    size_t low = 0, high = count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (compare_grant(&list[sorted[middle]].run, info->token,
+                          info->who.grant) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    for (; low < count; low++) {
+        struct history_run *entry = &list[sorted[low]];
+
+        if (compare_grant(&entry->run, info->token, info->who.grant) != 0)
+            break;
+        if (history_is_hold(&entry->run) == hf_is_hold(info))
+            return entry;
+    }
+    return NULL;
+}
+
 /*
- * Merges a current hold or waiter, or the record of a key's last run, into the
- * history. The list of past changes is not enough, for two reasons: the run may
- * have begun before the oldest change in that list, and only the current record
- * shows whether a holder is alive.
+ * Merges current holds and waiters, or the records of the keys' last runs, into
+ * the history. The list of past changes is not enough, for two reasons: a run
+ * may have begun before the oldest change in that list, and only the current
+ * record shows whether a holder is alive.
  */
 static void add_current(struct history *history,
-                        const struct hf_hold_info *info)
+                        const struct hf_records *records)
 {
-    struct history_run entry = {.is_forgotten = info->result.ending};
+    size_t count = history->runs.count;
+    size_t *sorted = calloc(count + 1, sizeof(*sorted));
 
-    if (!is_asked_for(history, info->key))
-        return;
-    for (size_t i = 0; i < history->runs.count; i++) {
-        const struct hf_run *known = &history->runs.list[i].run;
-
-        if (history_is_hold(known) != hf_is_hold(info) ||
-            known->token != info->token ||
-            memcmp(known->who.grant, info->who.grant, HF_GRANT_ID_SIZE) != 0)
-            continue;
-        if (!known->ended_by || known->ended_by == HF_WHY_UNKNOWN)
-            set_record(&history->runs.list[i], info);
+    if (!sorted) {
+        history->failed = true;
         return;
     }
-    set_record(&entry, info);
-    history_add(history, &entry);
+    for (size_t i = 0; i < count; i++)
+        sorted[i] = i;
+    qsort_r(sorted, count, sizeof(*sorted), by_grant, history->runs.list);
+    for (size_t i = 0; i < records->info_count; i++) {
+        const struct hf_hold_info *info = &records->infos[i];
+        struct history_run *known;
+
+        if (!is_asked_for(history, info->key))
+            continue;
+        known = find_run(history->runs.list, sorted, count, info);
+        if (!known) {
+            struct history_run entry = {.is_forgotten = info->result.ending};
+
+            set_record(&entry, info);
+            history_add(history, &entry);
+        } else if (!known->run.ended_by ||
+                   known->run.ended_by == HF_WHY_UNKNOWN) {
+            set_record(known, info);
+        }
+    }
+    free(sorted);
 }
 
 /* Whether the run has lost its lock, and we know of no force-release that
@@ -403,14 +461,12 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
     if (err)
         return read_past(ctl, history, error, error);
     err = read_past(ctl, history, NULL, error);
-    for (size_t i = 0; i < list.out.records.info_count; i++)
-        add_current(history, &list.out.records.infos[i]);
+    add_current(history, &list.out.records);
     hf_request_clear(&list);
     list.in.list.ended = true;
     if (!err)
         err = hf_call(&ctl->sys, ctl->transport, &list, error);
-    for (size_t i = 0; i < list.out.records.info_count; i++)
-        add_current(history, &list.out.records.infos[i]);
+    add_current(history, &list.out.records);
     hf_request_clear(&list);
     if (!err)
         err = add_revocations(ctl, history, error);
