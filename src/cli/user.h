@@ -7,6 +7,7 @@
 #define HF_CLI_USER_H
 
 #include <stdint.h>
+#include <time.h>
 
 struct hf_user_name {
     char text[33];
@@ -25,5 +26,18 @@ struct hf_user_name hf_user_name(uint32_t uid);
  * root's. The host "" means this machine.
  */
 struct hf_user_name hf_user_name_on(uint32_t uid, const char *host);
+
+/* Recent look-ups. It begins as all zeros, and owns no memory. */
+struct hf_user_cache {
+    struct hf_cached_user {
+        uint32_t uid;
+        time_t at;
+        struct hf_user_name name;
+    } users[256];
+};
+
+/* Like hf_user_name_on, but reuses a name for up to a second. */
+struct hf_user_name hf_user_name_cached(struct hf_user_cache *cache,
+                                        uint32_t uid, const char *host);
 
 #endif

@@ -140,6 +140,15 @@ struct phrase hold_force_text(const struct hf_force_summary *force)
                      force->reason);
 }
 
+void holder_add_user_cell(struct table *table, const struct hf_holder *who)
+{
+    /* A long list names the same few users in every row, and each look-up reads
+     * /etc/passwd or asks a directory service. */
+    static struct hf_user_cache cache;
+
+    table_add(table, hf_user_name_cached(&cache, who->uid, who->host).text);
+}
+
 void holder_add_cells(struct table *table, const struct hf_holder *who)
 {
     if (hf_holder_is_workload(who)) {
@@ -149,6 +158,6 @@ void holder_add_cells(struct table *table, const struct hf_holder *who)
     } else {
         table_add(table, hf_holder_host(who));
         table_addf(table, "%" PRIu32, who->pid);
-        table_add(table, hf_user_name_on(who->uid, who->host).text);
+        holder_add_user_cell(table, who);
     }
 }

@@ -76,6 +76,9 @@ const char *hold_event_text(enum hf_event_kind kind);
  * "" for 0. */
 struct hf_utc_text time_print(int64_t wall_ms);
 
+/* Adds a cell with the holder's user, as hf_user_name_on names it. */
+void holder_add_user_cell(struct table *table, const struct hf_holder *who);
+
 /* Adds three cells for a holder or waiter: where it runs, its pid and its
  * user. */
 void holder_add_cells(struct table *table, const struct hf_holder *who);
