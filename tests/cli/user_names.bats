@@ -20,3 +20,10 @@ teardown() { lockrun_teardown; }
     grep -F "0 ($name)" shown
     grep -w "$name" history
 }
+
+@test "a list does not look up the same user for each row" {
+    for number in {1..30}; do lockrun --key "t/n/k$number" -- true; done
+    ASAN_OPTIONS=detect_leaks=0 strace -o calls -e trace=openat lockctl jobs t/n/ >listed
+    [ "$(grep -cw "$(id -un)" listed)" = 30 ]
+    (($(grep -c /etc/passwd calls) < 30))
+}

@@ -9,7 +9,6 @@
 #include "api/fields.h"
 #include "cli/table.h"
 #include "cli/terminal.h"
-#include "cli/user.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/lockctl.h"
 #include "cmd/lockctl/context/output.h"
@@ -36,7 +35,6 @@ static const struct table_column columns[] = {
 
 static void print_text(struct lockctl *ctl, const struct history *history)
 {
-    struct hf_user_name user = {""};
     struct table table;
 
     table_init(&table, columns);
@@ -55,12 +53,7 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         table_add(&table,
                   who->mode == HF_SHARED ? hf_mode_names[who->mode] : "");
         table_add(&table, hf_holder_where(who));
-        /* Look up the user's name only when the uid or the host changes,
-         * because each lookup may ask a directory service. */
-        if (i == 0 || who->uid != entry[-1].run.who.uid ||
-            strcmp(who->host, entry[-1].run.who.host) != 0)
-            user = hf_user_name_on(who->uid, who->host);
-        table_add(&table, user.text);
+        holder_add_user_cell(&table, who);
         table_add(&table, who->program);
         table_add(&table, who->note);
         table_add(&table, hold_force_text(&run->force).text);

@@ -259,9 +259,10 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
     table_addf(table, "%.*s%s", SCHEDULE_SHOWN, job->info.schedule,
                strlen(job->info.schedule) > SCHEDULE_SHOWN ? "..." : "");
     add_count(table, names_hosts ? job->info.listing_hosts : 0);
-    table_add(table, who->since_wall_ms || job->owner
-                         ? hf_user_name_on(who->uid, who->host).text
-                         : "");
+    if (who->since_wall_ms || job->owner)
+        holder_add_user_cell(table, who);
+    else
+        table_add(table, "");
     /* The key of a shell line names only the shell. */
     table_add(table, is_shell_line(key) ? who->program : "");
     table_add(table, find_line(listing, job).text);
