@@ -55,15 +55,23 @@ static struct shown show_next(const char *text, size_t size)
 
 enum hf_err hf_escape_add(struct hf_buf *to, const char *text, size_t size)
 {
+    size_t plain = 0; /* start of the text that was not appended yet */
     size_t at = 0;
 
     while (at < size) {
-        struct shown shown = show_next(text + at, size - at);
+        struct shown shown;
 
+        if (text[at] >= ' ' && text[at] <= '~' && text[at] != '\\') {
+            at++;
+            continue;
+        }
+        shown = show_next(text + at, size - at);
+        hf_buf_add(to, text + plain, at - plain);
         hf_buf_add(to, shown.text, shown.size);
         at += shown.read;
+        plain = at;
     }
-    return hf_buf_add(to, "", 0);
+    return hf_buf_add(to, size ? text + plain : "", size - plain);
 }
 
 void hf_escape_line(struct hf_buf *to, const char *format, ...)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "base/escape.h"
@@ -141,20 +142,28 @@ static void lay_out(const struct table *table, size_t rows, size_t width,
 
 static void pad(struct hf_buf *to, size_t count)
 {
-    while (count-- > 0)
-        (void)hf_buf_add(to, " ", 1);
+    static const char blanks[] = "                ";
+
+    while (count > 0) {
+        size_t part = MIN(count, sizeof(blanks) - 1);
+
+        (void)hf_buf_add(to, blanks, part);
+        count -= part;
+    }
 }
 
 static void print_cell(const struct table *table, const struct layout *layout,
                        size_t column, const char *text, struct hf_buf *to)
 {
+    size_t width = text_width(text);
     size_t missing;
 
-    if (text_width(text) > layout->widths[column]) {
+    if (width > layout->widths[column]) {
         (void)hf_buf_printf(to, "%s\n", text);
         text = "";
+        width = 0;
     }
-    missing = layout->widths[column] - text_width(text);
+    missing = layout->widths[column] - width;
     if (table->columns[column].is_right)
         pad(to, missing);
     (void)hf_buf_add_str(to, text);

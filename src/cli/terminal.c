@@ -17,7 +17,8 @@ size_t text_width(const char *text)
 
     while (left > 0) {
         uint32_t code;
-        size_t size = hf_utf8_read(text, left, &code);
+        size_t size =
+            (uint8_t)*text < 0x80 ? 1 : hf_utf8_read(text, left, &code);
 
         if (size == 0)
             size = 1;
