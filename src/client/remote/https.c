@@ -876,5 +876,5 @@ enum hf_err hf_https_client_new(const char *store, const char *addresses,
 
 void hf_https_prepare(void)
 {
-    /* Nothing to do: this program already links libcurl (see https.h). */
+    hf_skip_openssl_cleanup();
 }

@@ -22,7 +22,8 @@ enum hf_err hf_https_client_new(const char *store, const char *addresses,
                                 struct hf_http_client **made,
                                 struct hf_error *error);
 /* In a program without libcurl, call execv now, as hf_https_client_new would. A
- * failure is not reported. In other programs, do nothing. */
+ * failure is not reported. In other programs, turn off OpenSSL's cleanup at
+ * exit. That affects the whole process, so a library must not call this. */
 void hf_https_prepare(void);
 
 #endif

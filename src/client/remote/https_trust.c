@@ -101,3 +101,8 @@ void hf_require_spiffe_id(void *context, char *ids)
 {
     SSL_CTX_set_cert_verify_callback(context, verify_server, ids);
 }
+
+void hf_skip_openssl_cleanup(void)
+{
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+}

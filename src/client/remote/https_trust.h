@@ -25,4 +25,8 @@ bool hf_can_check_spiffe_id(void);
  * outlive the context. */
 void hf_require_spiffe_id(void *context, char *ids);
 
+/* Keep OpenSSL from freeing its tables at exit, which takes 3 % of a short
+ * job's instructions. Call this before any other use of OpenSSL. */
+void hf_skip_openssl_cleanup(void);
+
 #endif
