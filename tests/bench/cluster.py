@@ -93,7 +93,7 @@ def cycles(clients, grants, *options):
 
 
 def spawn(tool, n):
-    environment = {"PATH": os.environ["PATH"]}
+    environment = {name: os.environ[name] for name in ("PATH", "OPENSSL_CONF") if name in os.environ}
     words = ["lockrun", f"--key=bench/jobs/{n}", "--"]
     if "portable" in tool:
         words[0] = f"{os.environ['HF_BUILD']}/portable-{os.uname().machine}/lockrun"
@@ -205,7 +205,7 @@ def single_jobs():
     row("ms for lockrun, Unix socket, beside etcdctl lock without TLS",
         wall["etcd, Unix socket"], wall["etcdctl lock"], most=0.2)
     row("ms for lockrun beside etcdctl lock, both with mTLS",
-        wall["etcd, mTLS"], wall["etcdctl lock, mTLS"], most=1)
+        wall["etcd, mTLS"], wall["etcdctl lock, mTLS"], most=0.7)
     row("ms for the portable lockrun beside etcdctl lock, both with mTLS",
         wall["etcd, portable, mTLS"], wall["etcdctl lock, mTLS"], most=0.7)
     return wall

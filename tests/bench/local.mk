@@ -28,6 +28,8 @@ EXTRA_DIST += tests/bench/audit
 EXTRA_DIST += tests/bench/sustained tests/bench/packaged.bash
 # Jobs or raw transactions at a given rate: `./dev bench paced`.
 EXTRA_DIST += tests/bench/paced
+# Each command with a usual input and with a larger one: `./dev bench commands`.
+EXTRA_DIST += tests/bench/commands
 # Queries of a long audit history, and listing very many locks: `./dev bench history`.
 EXTRA_DIST += tests/bench/history
 
