@@ -82,8 +82,11 @@ groups:
           and on (job, instance) holdfast_ready offset 10m)
     labels: {severity: warning}
     annotations:
-      summary: A job tried to renew a lease that had expired or was revoked.
-      description: Run lockctl history --failed.
+      summary: >-
+        A job tried to renew a lease that had expired or was revoked.
+        {{- range "max by (key) (holdfast_job_failures{cause=~'lease lost|died.*'})" | query }}
+        {{ . | label "key" }} has lost its lock.{{ end }}
+      description: lockctl history --failed names it, also if it holds its lock through a library.
 
 - name: holdfast-use
   rules:
@@ -97,14 +100,14 @@ groups:
         {{ $labels.key }} has failed
         {{- with printf "holdfast_job_failures{key=%q,host!=''}" $labels.key | query }}
         on {{ first . | label "host" }} ({{ first . | label "program" }}: {{ first . | label "cause" }}){{ end }}.
-      description: 'Failures in a row: {{ $value }}. See lockctl jobs; lockctl forget retires a job.'
+      description: 'Failures in a row: {{ $value }}. See lockctl history {{ $labels.key }}.'
   - alert: HoldfastJobOverdue
     expr: max without (instance, cluster, state, host, program, cause) (holdfast_job_failures{state="overdue"})
     for: 2m
     labels: {severity: warning}
     annotations:
       summary: '{{ $labels.key }} has missed its schedule or its --expect-every.'
-      description: lockctl jobs --check says why.
+      description: lockctl jobs {{ $labels.key }} says why, and lockctl run starts it on a host.
   - alert: HoldfastJobSlow
     expr: max without (instance, cluster, state, host, program, cause) (holdfast_job_failures{state="slow"})
     labels: {severity: warning}

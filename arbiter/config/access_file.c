@@ -279,3 +279,18 @@ enum hf_err arbiter_access_load_cas(struct arbiter_access *access,
     }
     return HF_ERR_OK;
 }
+
+enum hf_err arbiter_access_check_no_paths(const struct arbiter_access *access,
+                                          struct hf_error *error)
+{
+    for (size_t i = 0; i < access->issuer_count; i++) {
+        const char *ca = access->issuers[i].ca;
+
+        if (*ca && !hf_begins_with(ca, PEM_BEGIN))
+            return hf_error_set(error, HF_ERR_CONFIG,
+                                HF_POLICY_SETTINGS_FILE
+                                ": ca must have the certificates themselves, "
+                                "as a block after \"ca: |\", and not a path");
+    }
+    return HF_ERR_OK;
+}

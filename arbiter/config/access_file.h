@@ -16,5 +16,9 @@ enum hf_err arbiter_access_read(const struct hf_yaml *yaml, const char *proxies,
  * other servers need no copy of it. Error: CONFIG. */
 enum hf_err arbiter_access_load_cas(struct arbiter_access *access,
                                     struct hf_error *error);
+/* Check that no `ca` is a path, as it must be in settings that a client has
+ * sent. Error: CONFIG. */
+enum hf_err arbiter_access_check_no_paths(const struct arbiter_access *access,
+                                          struct hf_error *error);
 
 #endif

@@ -12,6 +12,7 @@
 #include "arbiter/config/access_file.h"
 #include "arbiter/config/config_map.h"
 #include "arbiter/config/persons.h"
+#include "arbiter/config/webhooks.h"
 #include "base/fnv.h"
 #include "base/proc.h"
 #include "base/spelling.h"
@@ -60,7 +61,7 @@ static const struct setting settings[] = {
     {.path = "classes", .offset = AT(classes)},
     {.path = "persons", .kind = PERSONS},
     {.path = "readers", .kind = READERS},
-    {.path = "notify", .kind = WEBHOOK, .offset = AT(webhook)},
+    {.path = "notify", .kind = WEBHOOK},
     {.path = "audit", .kind = SINK, .offset = AT(audit)},
     {.path = "archive", .kind = SINK, .offset = AT(archive)},
     {.path = "tls.certificate", .offset = AT(certificate)},
@@ -145,26 +146,6 @@ static enum hf_err read_number(const struct arbiter_config *config,
     return HF_ERR_OK;
 }
 
-/* The address is a secret, so the error does not quote it. */
-static enum hf_err read_webhook(const struct arbiter_config *config,
-                                const struct hf_yaml_node *node,
-                                const char **to, struct hf_error *error)
-{
-    bool is_url = hf_begins_with(node->text, "https://") ||
-                  hf_begins_with(node->text, "http://");
-
-    if (strcmp(node->text, "off") == 0)
-        *to = "";
-    else if (is_url && node->size < HF_WEBHOOK_SIZE)
-        *to = node->text;
-    else
-        return hf_yaml_error(&config->yaml, node->mark, error,
-                             "notify takes \"off\", or an address of up to %d "
-                             "bytes that begins with https:// or http://",
-                             HF_WEBHOOK_SIZE - 1);
-    return HF_ERR_OK;
-}
-
 /* Hosts can read the changes of the policy, so a sink must have no password. */
 static enum hf_err read_sink(const struct arbiter_config *config,
                              const struct hf_yaml_node *node, const char **to,
@@ -209,11 +190,14 @@ static enum hf_err read_setting(struct arbiter_config *config,
         options->readers = node;
         return arbiter_readers_check(&config->yaml, node, error);
     }
+    if (setting->kind == WEBHOOK) {
+        options->webhooks = &config->webhooks;
+        return arbiter_webhooks_read(&config->yaml, node, options->webhooks,
+                                     error);
+    }
     if (setting->kind != LIST && node->kind != HF_YAML_SCALAR)
         return hf_yaml_error(&config->yaml, node->mark, error,
                              "%s takes one value", setting->path);
-    if (setting->kind == WEBHOOK)
-        return read_webhook(config, node, &options->webhook, error);
     if (setting->kind == SINK)
         return read_sink(config, node, (const char **)(void *)at, error);
     if (setting->kind == NUMBER) {
@@ -309,6 +293,27 @@ static enum hf_err read_group(struct arbiter_config *config, const char *group,
     return err;
 }
 
+static enum hf_err read_settings(struct arbiter_config *config,
+                                 struct arbiter_options *options,
+                                 struct hf_error *error)
+{
+    const struct hf_yaml_node *root = config->yaml.root;
+
+    if (root->kind != HF_YAML_MAP)
+        return hf_yaml_error(&config->yaml, root->mark, error,
+                             "expected a mapping of settings, with lines like "
+                             "\"NAME: VALUE\"");
+    if (read_group(config, "", root, options, error))
+        return error->code;
+    if (options->archive && *options->archive &&
+        !(options->audit && *options->audit))
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "%s: archive needs the setting audit, from which it is filled",
+            config->yaml.file);
+    return arbiter_config_map(&config->yaml, options, error);
+}
+
 static enum hf_err read_file(struct arbiter_config *config, const char *path,
                              bool is_needed, struct arbiter_options *options,
                              struct hf_error *error)
@@ -327,18 +332,16 @@ static enum hf_err read_file(struct arbiter_config *config, const char *path,
     err = hf_yaml_parse(&config->yaml, path, bytes, (size_t)size, error);
     if (err)
         return err;
-    if (config->yaml.root->kind != HF_YAML_MAP)
-        return hf_yaml_error(&config->yaml, config->yaml.root->mark, error,
-                             "expected a mapping of settings, such as "
-                             "\"listen: unix:/run/holdfast-arbiter/socket\"");
-    err = read_group(config, "", config->yaml.root, options, error);
-    if (!err && options->archive && *options->archive &&
-        !(options->audit && *options->audit))
-        return hf_error_set(
-            error, HF_ERR_CONFIG,
-            "%s: archive needs the setting audit, from which it is filled",
-            path);
-    return err ? err : arbiter_config_map(&config->yaml, options, error);
+    return read_settings(config, options, error);
+}
+
+static void init(struct arbiter_config *config, struct arbiter_options *options)
+{
+    memset(config, 0, sizeof(*config));
+    hf_buf_init(&config->store, LIST_BYTES_MAX);
+    hf_buf_init(&config->arbiters, LIST_BYTES_MAX);
+    hf_buf_init(&config->listen, LIST_BYTES_MAX);
+    options->access = &config->access;
 }
 
 enum hf_err arbiter_config_read(struct arbiter_config *config,
@@ -348,18 +351,15 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
     const char *path = options->config ? options->config : ARBITER_CONFIG;
     enum hf_err err;
 
-    memset(config, 0, sizeof(*config));
-    hf_buf_init(&config->store, LIST_BYTES_MAX);
-    hf_buf_init(&config->arbiters, LIST_BYTES_MAX);
-    hf_buf_init(&config->listen, LIST_BYTES_MAX);
-    options->access = &config->access;
+    init(config, options);
     err = read_file(config, path, options->config != NULL, options, error);
     for (size_t i = 0; i < SETTINGS && !err; i++) {
         const struct setting *setting = &settings[i];
         char *at = (char *)options + setting->offset;
         struct hf_opt_number *number = (struct hf_opt_number *)(void *)at;
 
-        if (setting->kind == PERSONS || setting->kind == READERS)
+        if (setting->kind == PERSONS || setting->kind == READERS ||
+            setting->kind == WEBHOOK)
             continue;
         if (setting->kind != NUMBER) {
             if (!*(const char **)(void *)at)
@@ -373,6 +373,31 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
         err = arbiter_access_read(&config->yaml, options->proxies,
                                   &config->access, error);
     return err;
+}
+
+enum hf_err arbiter_config_parse(struct arbiter_config *config,
+                                 const char *name, const char *text,
+                                 const char *allowed,
+                                 struct arbiter_options *options,
+                                 struct hf_error *error)
+{
+    const struct hf_yaml_node *root;
+
+    init(config, options);
+    if (!text || hf_yaml_is_blank(text))
+        return HF_ERR_OK;
+    if (hf_yaml_parse(&config->yaml, name, text, strlen(text), error))
+        return error->code;
+    root = config->yaml.root;
+    for (const struct hf_yaml_node *at = root->first;
+         root->kind == HF_YAML_MAP && at; at = at->next) {
+        if (hf_word_index(allowed, ", ", at->name) < 0)
+            return hf_yaml_error(&config->yaml, at->name_mark, error,
+                                 "this file can set only %s", allowed);
+    }
+    if (read_settings(config, options, error))
+        return error->code;
+    return arbiter_access_read(&config->yaml, NULL, &config->access, error);
 }
 
 const char *arbiter_config_changed(const struct arbiter_options *options)
@@ -392,6 +417,7 @@ void arbiter_config_clear(struct arbiter_config *config)
     hf_buf_clear(&config->arbiters);
     hf_buf_clear(&config->listen);
     free(config->access.issuers);
+    free(config->webhooks.channels);
 }
 
 const char *arbiter_config_if_public(const struct arbiter_options *options)

@@ -6,7 +6,7 @@
 #ifndef ARBITER_CONFIG_H
 #define ARBITER_CONFIG_H
 
-#include "api/shard_map.h"
+#include "api/request.h"
 #include "arbiter/config/access.h"
 #include "base/yaml.h"
 #include "cli/opts.h"
@@ -39,9 +39,9 @@ struct arbiter_options {
     const char *etcd_password_file;
     const struct hf_yaml_node *persons; /* set only in the file; may be NULL */
     const struct hf_yaml_node *readers; /* set only in the file; may be NULL */
-    /* The setting "notify": a URL, "" for "off", or NULL if it is missing. */
-    const char *webhook;
-    /* Where the trail is copied and archived, in the same form. */
+    struct hf_webhooks *webhooks;       /* the setting "notify", or NULL */
+    /* Where the trail is copied and archived: a URL, "" for "off", or NULL if
+     * the setting is missing. */
     const char *audit;
     const char *archive;
     /* What this arbiter's own settings say. The policy overrides it; see
@@ -77,6 +77,7 @@ struct arbiter_config {
     struct hf_buf arbiters;
     struct hf_buf listen;
     struct arbiter_access access;
+    struct hf_webhooks webhooks;
 };
 
 /*
@@ -91,6 +92,14 @@ struct arbiter_config {
 enum hf_err arbiter_config_read(struct arbiter_config *config,
                                 struct arbiter_options *options,
                                 struct hf_error *error);
+/* Like arbiter_config_read, for the text of a file that may have only the
+ * settings in `allowed`, which are separated by ", ". It sets no defaults. The
+ * text may be NULL or have only comments. `name` must outlive `config`. */
+enum hf_err arbiter_config_parse(struct arbiter_config *config,
+                                 const char *name, const char *text,
+                                 const char *allowed,
+                                 struct arbiter_options *options,
+                                 struct hf_error *error);
 /* Free the memory that arbiter_config_read has allocated. */
 void arbiter_config_clear(struct arbiter_config *config);
 /* Return the path of the configuration file if all users may read it, or else

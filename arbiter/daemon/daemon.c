@@ -11,9 +11,9 @@
 #include <stdlib.h>
 
 #include "api/wire.h"
-#include "arbiter/config/access_file.h"
 #include "arbiter/daemon/checks.h"
 #include "arbiter/daemon/membership.h"
+#include "arbiter/daemon/policy_source.h"
 #include "arbiter/daemon/store.h"
 #include "arbiter/daemon/worker.h"
 #include "arbiter/identity/identity.h"
@@ -136,53 +136,14 @@ static enum hf_err verify_pod(struct arbiter_platform *platform,
 /* ---- files, threads and the log ------------------------------------------ */
 
 static enum hf_err read_policy_files(struct arbiter_platform *platform,
+                                     const struct hf_policy_in *sent,
                                      struct policy_document *to,
                                      struct hf_error *error)
 {
-    const struct arbiter_options *options = daemon_of(platform)->options;
-    struct arbiter_options settings = {.config = options->config,
-                                       .proxies = options->proxies};
-    struct arbiter_member *members = NULL;
-    size_t member_count = 0;
-    struct arbiter_config config;
-    struct hf_classes classes;
-    enum hf_err err = arbiter_config_read(&config, &settings, error);
-
-    hf_classes_init(&classes, platform->sys, options->classes);
-    if (!err)
-        err = hf_classes_read_all(&classes, NULL, error);
-    if (!err)
-        err = arbiter_access_load_cas(&config.access, error);
-    if (!err) {
-        bool has_members = arbiter_members(settings.persons, settings.readers,
-                                           &members, &member_count);
-
-        to->omission = classes.omission;
-        to->omits_persons = !settings.persons;
-        to->omits_readers = !settings.readers;
-        to->omits_notify = !settings.webhook;
-        snprintf(to->webhook, sizeof(to->webhook), "%s",
-                 settings.webhook ? settings.webhook : "");
-        if (to->webhook[0])
-            to->public_file = arbiter_config_if_public(options);
-        to->omits_audit = !settings.audit;
-        to->omits_archive = !settings.archive;
-        snprintf(to->sinks.audit, HF_SINK_URL_SIZE, "%s",
-                 settings.audit ? settings.audit : "");
-        snprintf(to->sinks.archive, HF_SINK_URL_SIZE, "%s",
-                 settings.archive ? settings.archive : "");
-        to->access = config.access;
-        config.access.issuers = NULL;
-        if (!policy_document_fill(to, &classes.known, members, member_count) ||
-            !has_members) {
-            policy_document_clear(to);
-            err = hf_error_set(error, HF_ERR_NOMEM,
-                               "out of memory for the policy");
-        }
-    }
-    hf_classes_clear(&classes);
-    arbiter_config_clear(&config);
-    return err;
+    if (sent)
+        return policy_source_parse(sent, to, error);
+    return policy_source_read_own(platform->sys, daemon_of(platform)->options,
+                                  to, error);
 }
 
 static struct arbiter_worker *start_worker(struct arbiter_platform *platform,

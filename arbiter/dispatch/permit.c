@@ -176,6 +176,8 @@ int permit_request(const struct arbiter_context *context,
     if (identity_check_reader(document, identity, request, error))
         return peer->kind == HF_PEER_TCP ? 401 : 403;
     request->caller.sees_all = identity_is_root(context, peer);
+    request->caller.is_reader =
+        arbiter_is_reader(document->members, document->member_count, identity);
     request->caller.uid =
         peer->kind == HF_PEER_UNIX ? peer->uid : claimed_uid(request);
     if (peer->kind == HF_PEER_UNIX && !request->caller.sees_all)
@@ -185,6 +187,15 @@ int permit_request(const struct arbiter_context *context,
         (void)hf_error_set(error, HF_ERR_DENIED,
                            "only root on the arbiter's machine may %s",
                            hf_request_row(request)->meaning);
+        return 403;
+    }
+    if (request->kind == HF_REQUEST_POLICY_CHECK && !request->caller.sees_all &&
+        !request->caller.is_reader) {
+        (void)hf_error_set(
+            error, HF_ERR_DENIED,
+            "only root on a server, and the readers, may check a "
+            "policy; add %s to the setting readers",
+            identity);
         return 403;
     }
     if ((names_class || is_personal || request->kind == HF_REQUEST_CRON_SYNC ||

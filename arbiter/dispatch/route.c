@@ -387,6 +387,7 @@ static bool add_jobs(struct hf_request *sum, const struct hf_request *part)
     if (!hf_request_merge(sum, part))
         return false;
     all->now_ms = part->out.jobs.now_ms;
+    all->hidden_problems += part->out.jobs.hidden_problems;
     for (int state = 0; state < HF_JOB_STATES; state++)
         all->totals[state] += part->out.jobs.totals[state];
     if (all->count)

@@ -307,13 +307,15 @@ static bool has_audience(const struct policy_document *policy)
         if (policy->members[i].is_reader)
             return true;
     }
-    return policy->webhook[0];
+    return policy->webhooks.everything_else[0];
 }
 
 static void check_notifier(const struct arbiter_node *node,
                            struct hf_health *health)
 {
     const struct notifier_report *report = policy_notifier(node->policy);
+    const struct hf_webhooks *webhooks =
+        &policy_current(node->policy)->webhooks;
     bool is_silent = hf_time_reached(
         hf_time_add(report->at, hf_duration_ms(NOTIFIER_SILENT_S * 1000)),
         node->context.now);
@@ -324,7 +326,7 @@ static void check_notifier(const struct arbiter_node *node,
         hf_health_add(health, HF_CHECK_NOTIFY, "", HF_CHECK_WARNING,
                       "it is being retried; try lockctl notify --test there",
                       "a message was not delivered: %s", report->undelivered);
-    else if (policy_current(node->policy)->webhook[0])
+    else if (webhooks->everything_else[0] || webhooks->channel_count)
         hf_health_add(health, HF_CHECK_NOTIFY, "",
                       is_silent ? HF_CHECK_WARNING : HF_CHECK_OK,
                       "see systemctl status holdfast-notify there", "%s",

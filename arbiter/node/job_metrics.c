@@ -3,6 +3,9 @@
 #include "arbiter/node/job_metrics.h"
 
 #include <inttypes.h>
+#include <string.h>
+
+#include "arbiter/node/metrics.h"
 
 /* End the labels of a sample with its cluster, and print its value. */
 static void end_sample(const struct shard *shard, uint64_t value,
@@ -85,4 +88,96 @@ uint64_t job_metrics_print_problems(const struct shard_list *shards,
         }
     }
     return hidden;
+}
+
+/* ---- the times of jobs --------------------------------------------------- */
+
+struct family {
+    const char *name;
+    size_t offset; /* in struct hf_job_times */
+    const char *help;
+};
+
+/* There are thousands of these, for which printf would take most of a scrape.
+ */
+static void print_seconds(int64_t ms, struct hf_buf *to)
+{
+    char text[32];
+    char *end = text + sizeof(text), *at = end;
+
+    *--at = '\n';
+    for (int digits = 0; ms || digits < 4; digits++, ms /= 10) {
+        if (digits == 3)
+            *--at = '.';
+        *--at = (char)('0' + ms % 10);
+    }
+    (void)hf_buf_add(to, at, (size_t)(end - at));
+}
+
+static void print_time(const struct family *family, const struct shard *shard,
+                       const char *key, const struct hf_job_times *times,
+                       struct hf_buf *to)
+{
+    int64_t ms;
+
+    memcpy(&ms, (const char *)times + family->offset, sizeof(ms));
+    if (ms <= 0)
+        return;
+    (void)hf_buf_add_str(to, "holdfast_");
+    (void)hf_buf_add_str(to, family->name);
+    (void)hf_buf_add_str(to, "{key=\"");
+    (void)hf_buf_add_str(to, key);
+    if (shard->config.name[0]) {
+        (void)hf_buf_add_str(to, "\",cluster=\"");
+        (void)hf_buf_add_str(to, shard->config.name);
+    }
+    (void)hf_buf_add_str(to, "\"} ");
+    print_seconds(ms, to);
+}
+
+/* Returns how many jobs are beyond the bound. */
+static uint64_t print_family(const struct family *family,
+                             const struct shard_list *shards,
+                             const struct hf_core_classes *classes,
+                             struct hf_buf *to)
+{
+    uint64_t count = 0;
+
+    metrics_head(to, family->name, "gauge", family->help);
+    for (size_t i = 0; i < shards->count; i++) {
+        const struct hf_core *core = hf_service_core(shards->at[i].service);
+        struct hf_job_times times;
+        const char *key;
+
+        for (size_t at = 0;
+             (key = hf_core_next_watched_job(core, &at, &times));) {
+            if ((!classes || !hf_core_is_hidden(classes, key)) &&
+                count++ < JOB_METRICS_MAX)
+                print_time(family, &shards->at[i], key, &times, to);
+        }
+    }
+    return count > JOB_METRICS_MAX ? count - JOB_METRICS_MAX : 0;
+}
+
+void job_metrics_print_times(const struct shard_list *shards,
+                             const struct hf_core_classes *classes,
+                             struct hf_buf *to)
+{
+#define AT(member) offsetof(struct hf_job_times, member)
+    static const struct family families[] = {
+        {"job_start_timestamp_seconds", AT(started_ms),
+         "When a listed or expected job last started."},
+        {"job_success_timestamp_seconds", AT(success_ms),
+         "When it last succeeded."},
+        {"job_duration_seconds", AT(ran_ms), "How long its last run took."},
+        {"job_usual_duration_seconds", AT(usual_ms),
+         "The median of its last three successes."},
+    };
+#undef AT
+    uint64_t left_out = 0;
+
+    for (size_t i = 0; i < sizeof(families) / sizeof(*families); i++)
+        left_out = print_family(&families[i], shards, classes, to);
+    metrics_one(to, "jobs_without_times", "gauge",
+                "Listed or expected jobs beyond the first 5,000.", left_out);
 }

@@ -17,5 +17,11 @@ uint64_t job_metrics_print_problems(const struct shard_list *shards,
 /* Print the samples of holdfast_cron_hosts. */
 void job_metrics_print_hosts(const struct shard_list *shards,
                              struct hf_buf *to);
+/* Append the times of the first JOB_METRICS_MAX jobs that are listed or
+ * expected, with their headers. `classes` is as above. */
+enum { JOB_METRICS_MAX = 5000 };
+void job_metrics_print_times(const struct shard_list *shards,
+                             const struct hf_core_classes *classes,
+                             struct hf_buf *to);
 
 #endif

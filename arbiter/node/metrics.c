@@ -325,6 +325,9 @@ enum hf_err metrics_print(const struct arbiter_node *node, bool names_all_jobs,
         names_all_jobs ? NULL : &policy_classes(node->policy)->known, to);
     metrics_one(to, "hidden_problems", "gauge",
                 "Jobs with a problem whose keys only the readers get.", hidden);
+    job_metrics_print_times(
+        &node->shards,
+        names_all_jobs ? NULL : &policy_classes(node->policy)->known, to);
     metrics_head(to, "cron_hosts", "gauge",
                  "Hosts that no longer send their jobs, or have a crontab line "
                  "that cannot run.");

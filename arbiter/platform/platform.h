@@ -21,6 +21,7 @@
 #include "base/sys.h"
 
 struct arbiter_platform;
+struct hf_policy_in;
 struct policy_document;
 
 /* The priority of a log line. The values are those of syslog(3). */
@@ -152,10 +153,12 @@ struct arbiter_platform_ops {
                               char identity[HF_IDENTITY_SIZE],
                               struct hf_error *error);
 
-    /* Read the class files and the configuration file into the empty document
-     * `to`. This blocks. Errors: CONFIG (with file, line and column), DENIED,
-     * NOMEM. */
+    /* Read the folder and the webhooks that were `sent` into the empty document
+     * `to`; without a folder it gets no classes. If `sent` is NULL, read the
+     * class files and the configuration file, which blocks. The caller clears
+     * `to`. Errors: CONFIG (with file, line and column), DENIED, NOMEM. */
     enum hf_err (*read_policy_files)(struct arbiter_platform *platform,
+                                     const struct hf_policy_in *sent,
                                      struct policy_document *to,
                                      struct hf_error *error);
     /* Run `function` on a new worker thread. Returns NULL if out of memory or

@@ -47,7 +47,11 @@ const struct hf_field policy_document_fields[] = {
     ACCESS(proxies, TEXT),
     HF_FIELD_LIST_AS("issuers", struct policy_document, access.issuers,
                      access.issuer_count, OPTIONAL, arbiter_issuer_fields),
-    HF_FIELD(struct policy_document, webhook, TEXT, OPTIONAL),
+    HF_FIELD_AS("webhook", struct policy_document, webhooks.everything_else,
+                TEXT, OPTIONAL),
+    HF_FIELD_LIST_AS("channels", struct policy_document, webhooks.channels,
+                     webhooks.channel_count, OPTIONAL, hf_class_webhook_fields),
+    HF_FIELD(struct policy_document, has_sent_webhooks, BOOL, OPTIONAL),
     HF_FIELD_AS("audit", struct policy_document, sinks.audit, TEXT, OPTIONAL),
     HF_FIELD_AS("archive", struct policy_document, sinks.archive, TEXT,
                 OPTIONAL),
@@ -76,6 +80,7 @@ void policy_document_clear(struct policy_document *document)
     free(document->classes);
     free(document->access.issuers);
     free(document->members);
+    free(document->webhooks.channels);
     memset(document, 0, sizeof(*document));
 }
 
@@ -98,6 +103,20 @@ enum hf_err policy_document_decode(const struct hf_buf *text,
     }
     if (err == HF_ERR_USAGE)
         err = error->code = HF_ERR_DAMAGED;
+    return err;
+}
+
+enum hf_err policy_document_copy(const struct policy_document *from,
+                                 struct policy_document *to,
+                                 struct hf_error *error)
+{
+    struct hf_buf text = HF_BUF_INIT(HF_FIELD_BYTES_MAX);
+    enum hf_err err =
+        hf_field_encode(policy_document_fields, from, &text)
+            ? hf_error_set(error, HF_ERR_NOMEM, "out of memory for the policy")
+            : policy_document_decode(&text, to, error);
+
+    hf_buf_clear(&text);
     return err;
 }
 
@@ -245,12 +264,46 @@ static bool compare_issuer(const struct arbiter_issuer *before,
 
 /* The changes go into the trail, which hosts can read. So they say nothing
  * about the address. */
-static bool compare_webhook(const char *before, const char *after,
-                            struct hf_policy_out *to)
+static bool compare_webhook(const char *class_name, const char *before,
+                            const char *after, struct hf_policy_out *to)
 {
     return strcmp(before, after) == 0 ||
-           compare_setting("notify", "", *before ? "(an address)" : "",
+           compare_setting("notify", class_name, *before ? "(an address)" : "",
                            *after ? "(a new address)" : "", to);
+}
+
+static const char *webhook_of(const struct hf_webhooks *webhooks,
+                              const char *class_name)
+{
+    for (size_t i = 0; i < webhooks->channel_count; i++) {
+        if (strcmp(webhooks->channels[i].class_name, class_name) == 0)
+            return webhooks->channels[i].webhook;
+    }
+    return "";
+}
+
+static bool compare_webhooks(const struct hf_webhooks *before,
+                             const struct hf_webhooks *after,
+                             struct hf_policy_out *to)
+{
+    bool is_complete = compare_webhook("", before->everything_else,
+                                       after->everything_else, to);
+
+    for (size_t i = 0; is_complete && i < before->channel_count; i++) {
+        const struct hf_class_webhook *old = &before->channels[i];
+
+        if (!*webhook_of(after, old->class_name))
+            is_complete =
+                compare_webhook(old->class_name, old->webhook, "", to);
+    }
+    for (size_t i = 0; is_complete && i < after->channel_count; i++) {
+        const struct hf_class_webhook *new = &after->channels[i];
+
+        is_complete = compare_webhook(new->class_name,
+                                      webhook_of(before, new->class_name),
+                                      new->webhook, to);
+    }
+    return is_complete;
 }
 
 static const char *source_of(const struct arbiter_access *access)
@@ -327,15 +380,15 @@ bool policy_document_compare(const struct policy_document *before,
                            to) &&
            compare_setting("archive", "", before->sinks.archive,
                            after->sinks.archive, to) &&
-           compare_webhook(before->webhook, after->webhook, to);
+           compare_webhooks(&before->webhooks, &after->webhooks, to);
 }
 
 static enum hf_err refuse_omission(const char *setting, const char *empty,
                                    struct hf_error *error)
 {
     return hf_error_set(error, HF_ERR_CONFIG,
-                        "the policy has the setting %s, but this server's "
-                        "arbiter.yaml does not, so nothing was changed. Get "
+                        "the policy has the setting %s, but these files "
+                        "do not, so nothing was changed. Get "
                         "the present files with \"arbiter export FOLDER\"; or, "
                         "to remove the setting, write \"%s: %s\"",
                         setting, setting, empty);

@@ -2,7 +2,7 @@
 /*
  * The policy as a single value: the lock classes, which identities belong to
  * which person, and the identities with read-only access. The store and the
- * arbiter's state file hold it in the same JSON format. policy.c keeps it up to
+ * arbiter's state file hold it in the same JSON format. round.c keeps it up to
  * date; see docs/internals/policy.md.
  */
 #ifndef ARBITER_POLICY_DOCUMENT_H
@@ -49,8 +49,8 @@ struct policy_document {
      * and not saved. */
     const char *public_file;
     struct hf_audit_sinks sinks;
-    /* The setting "notify", or "". It is a secret. */
-    char webhook[HF_WEBHOOK_SIZE];
+    struct hf_webhooks webhooks;
+    bool has_sent_webhooks; /* They are from no server's own file. */
     struct arbiter_access access;
     /* Release 0.10.0 stored a second copy of the revocations (revocations.h)
      * here. policy_document_decode accepts that copy, and discards it. */
@@ -59,8 +59,8 @@ struct policy_document {
     /* The largest ttl.max of any class since the arbiter started. This is saved
      * only in the state file, not in the store. */
     int64_t ttl_max_ms;
-    /* Another server has applied this policy, and our files differed from it.
-     * This too is saved only in the state file. */
+    /* This policy is from a folder or from another server, and our files
+     * differed from it. This too is saved only in the state file. */
     bool has_stale_files;
 };
 
@@ -74,6 +74,11 @@ void policy_document_clear(struct policy_document *document);
 enum hf_err policy_document_decode(const struct hf_buf *text,
                                    struct policy_document *to,
                                    struct hf_error *error);
+/* Make the empty document `to` a copy of what is saved of `from`. Errors:
+ * NOMEM, DAMAGED. */
+enum hf_err policy_document_copy(const struct policy_document *from,
+                                 struct policy_document *to,
+                                 struct hf_error *error);
 /* Fill an empty document with copies of the classes, and with `members`, which
  * the document takes over. Returns false if out of memory; the caller must then
  * clear the document. */

@@ -50,11 +50,12 @@ enum hf_err policy_open(const struct arbiter_context *context,
 void policy_close(struct policy *policy);
 /*
  * Read the class files again and put them into force. Call this only in an
- * arbiter with its own SQLite database. If the files change how a class derives
- * the lock key of a job, they are put into force only by the next round. If
- * that class then has locks, the round keeps the old classes and logs an error.
- * The errors are those of the platform's read_policy_files, and CONFIG for an
- * omission in a class file. They leave the policy unchanged.
+ * arbiter with its own SQLite database. It does nothing while the policy is
+ * from a folder. If the files change how a class derives the lock key of a job,
+ * they are put into force only by the next round. If that class then has locks,
+ * the round keeps the old classes and logs an error. The errors are those of
+ * the platform's read_policy_files, and CONFIG for an omission in a class file.
+ * They leave the policy unchanged.
  */
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error);
 /* Advance the current round, or begin a round if one is due. Call this in every
@@ -122,11 +123,11 @@ const struct copier_report *policy_archive(const struct policy *policy);
  * true; policy_next_done later returns the request. Otherwise return false.
  * `shard` is the store to which the request was routed.
  *
- * The module handles POLICY_APPLY, REVOKE, COPIER and NOTIFIER. On etcd it also
- * takes an EPOCH_ADVANCE, which is needed, for example, to put a new or
- * restored cluster into service. It does so if `shard` holds the policy or if
- * there is no policy yet. The EPOCH_ADVANCE is only delayed, until a round has
- * tried to bring the stored policy up to date.
+ * The module handles POLICY_APPLY, POLICY_CHECK, REVOKE, COPIER and NOTIFIER.
+ * On etcd it also takes an EPOCH_ADVANCE, which is needed, for example, to put
+ * a new or restored cluster into service. It does so if `shard` holds the
+ * policy or if there is no policy yet. The EPOCH_ADVANCE is only delayed, until
+ * a round has tried to bring the stored policy up to date.
  */
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard);

@@ -12,6 +12,7 @@
 #include "arbiter/policy/document.h"
 #include "base/file.h"
 #include "base/json.h"
+#include "base/words.h"
 #include "service/class_file.h"
 
 /* A JSON string is a YAML string too. */
@@ -192,12 +193,16 @@ static enum hf_err read_policy(const struct arbiter_options *options,
                                struct hf_error *error)
 {
     struct hf_buf text = HF_BUF_INIT(HF_FIELD_BYTES_MAX);
+    const char *store = options->store;
     char path[PATH_MAX];
     enum hf_err err;
     int errnum;
 
-    snprintf(path, sizeof(path), "%s/policy.json",
-             options->etcd_state ? options->etcd_state : ARBITER_STATE);
+    if (hf_accept(&store, "sqlite:"))
+        snprintf(path, sizeof(path), "%s.policy", store);
+    else
+        snprintf(path, sizeof(path), "%s/policy.json",
+                 options->etcd_state ? options->etcd_state : ARBITER_STATE);
     errnum = hf_file_read(AT_FDCWD, path, &text);
     if (errnum)
         err = hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
@@ -246,16 +251,17 @@ static int write_folder(const char *folder, const struct hf_buf *settings,
     char path[PATH_MAX];
     int errnum;
 
-    snprintf(path, sizeof(path), "%s/classes.d", folder);
+    snprintf(path, sizeof(path), "%s/" HF_POLICY_CLASSES_FOLDER, folder);
     if (mkdir(folder, 0755) != 0 || mkdir(path, 0755) != 0)
         return errno;
-    snprintf(path, sizeof(path), "%s/settings.yaml", folder);
+    snprintf(path, sizeof(path), "%s/" HF_POLICY_SETTINGS_FILE, folder);
     errnum = hf_file_write(AT_FDCWD, path, settings, 0640, 0);
     for (const struct hf_yaml_node *at = classes; at && !errnum;
          at = at->next) {
         struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
 
-        snprintf(path, sizeof(path), "%s/classes.d/%s.yaml", folder, at->name);
+        snprintf(path, sizeof(path), "%s/" HF_POLICY_CLASSES_FOLDER "/%s.yaml",
+                 folder, at->name);
         (void)hf_buf_add_str(&text, at->text);
         errnum = hf_file_write(AT_FDCWD, path, &text, 0644, 0);
         hf_buf_clear(&text);
@@ -284,8 +290,7 @@ enum hf_err policy_files_export(const struct arbiter_options *options,
         err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                  "cannot create %s", folder);
     if (!err)
-        printf("%s %s/classes.d, to replace this server's, and "
-               "%s/settings.yaml, with lines for arbiter.yaml\n",
+        printf("%s %s; edit its files, and run lockctl policy apply %s\n",
                options->is_dry_run ? "would write" : "wrote", folder, folder);
     hf_yaml_clear(&yaml);
     hf_buf_clear(&settings);

@@ -68,6 +68,8 @@ struct hf_class {
     bool one_per_host;
     /* The job's record keeps the end of a failed run's output. */
     bool keep_output;
+    /* It keeps that of each run, and of the last failure, without an option. */
+    bool keep_all_output;
     /* "tier: entity": the class may lock only keys that the shard map assigns
      * to the entity tier, which is a separate group of etcd clusters
      * (api/shard_map.h). This has no effect if there is no such tier. */

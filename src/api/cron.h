@@ -73,6 +73,9 @@ struct hf_cron_host {
     /* The first of its lists, and how many more they have; not escaped. */
     char problem[HF_NOTE_SIZE];
     uint32_t unwatched; /* the sum of its lists */
+    /* Only for root: the classes of its lines, separated by blanks, as far as
+     * they fit. */
+    char classes[4 * HF_CLASS_NAME_SIZE];
 };
 struct hf_cron_hosts_in {
     char after[HF_KEY_HASH_SIZE]; /* the last id of the previous page */

@@ -175,6 +175,7 @@ static const struct hf_field DESCRIBE_out[] = {
     MEMBER("once_per_ms", out.rules.once_per_ms, I64, OPTIONAL),
     MEMBER("slots", out.rules.slots, I64, OPTIONAL),
     MEMBER("keep_output", out.rules.keep_output, BOOL, OPTIONAL),
+    MEMBER("keep_all_output", out.rules.keep_all_output, BOOL, OPTIONAL),
     MEMBER("shared", out.rules.shared, BOOL, OPTIONAL),
     MEMBER("fails_open", out.rules.fails_open, BOOL, OPTIONAL),
     MEMBER("fenced", out.rules.fenced, BOOL, OPTIONAL),
@@ -216,15 +217,40 @@ static const struct hf_field change_fields[] = {
     HF_FIELD(struct hf_policy_change, after, TEXT, ALWAYS),
     HF_FIELD_IGNORE_OTHERS,
 };
+static const struct hf_field objection_fields[] = {
+    HF_FIELD(struct hf_policy_objection, subject, TEXT, ALWAYS),
+    HF_FIELD(struct hf_policy_objection, why, TEXT, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS,
+};
+#define POLICY_FILES(name, member)                                             \
+    HF_FIELD_STRING_AS(name, struct hf_request, in.policy.member, OPTIONAL,    \
+                       HF_POLICY_FILES_SIZE)
 static const struct hf_field POLICY_APPLY_in[] = {
     MEMBER("force", in.policy.force, BOOL, OPTIONAL),
-    MEMBER("dry_run", in.policy.dry_run, BOOL, OPTIONAL), HF_FIELD_END};
+    MEMBER("dry_run", in.policy.dry_run, BOOL, OPTIONAL),
+    MEMBER("has_folder", in.policy.has_folder, BOOL, OPTIONAL),
+    POLICY_FILES("settings_file", settings),
+    POLICY_FILES("class_files", classes),
+    POLICY_FILES("webhooks_file", webhooks),
+    HF_FIELD_END,
+};
 static const struct hf_field POLICY_APPLY_out[] = {
     MEMBER("version", out.policy.version, U64, ALWAYS),
     HF_FIELD_LIST_AS("changes", struct hf_request, out.policy.items,
                      out.policy.count, ALWAYS, change_fields),
+    HF_FIELD_LIST_AS("objections", struct hf_request, out.policy.objections,
+                     out.policy.objection_count, OPTIONAL, objection_fields),
+    MEMBER("total_objections", out.policy.objection_total, U64, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
+/* It has no webhooks, because the answer would confirm a guess of them. */
+static const struct hf_field POLICY_CHECK_in[] = {
+    MEMBER("force", in.policy.force, BOOL, OPTIONAL),
+    POLICY_FILES("settings_file", settings),
+    POLICY_FILES("class_files", classes),
+    HF_FIELD_END,
+};
+#define POLICY_CHECK_out POLICY_APPLY_out
 static const struct hf_field COPIER_in[] = {
     MEMBER("sink", in.copier.sink, TEXT, OPTIONAL),
     MEMBER("was_complete", in.copier.was_complete, BOOL, OPTIONAL),
@@ -243,8 +269,16 @@ static const struct hf_field NOTIFIER_in[] = {
     MEMBER("undelivered", in.notifier.undelivered, TEXT, OPTIONAL),
     HF_FIELD_END,
 };
+const struct hf_field hf_class_webhook_fields[] = {
+    HF_FIELD_AS("class", struct hf_class_webhook, class_name, TEXT, ALWAYS),
+    HF_FIELD(struct hf_class_webhook, webhook, TEXT, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS,
+};
 static const struct hf_field NOTIFIER_out[] = {
-    MEMBER("webhook", out.webhook, TEXT, ALWAYS),
+    MEMBER("webhook", out.webhooks.everything_else, TEXT, ALWAYS),
+    HF_FIELD_LIST_AS("channels", struct hf_request, out.webhooks.channels,
+                     out.webhooks.channel_count, OPTIONAL,
+                     hf_class_webhook_fields),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field NOTIFY_LOG_PUT_in[] = {
@@ -403,6 +437,9 @@ const struct hf_field hf_job_info_fields[] = {
     JOB_INFO("failed_cause", recovery.cause.text, TEXT),
     JOB_INFO("failed_host", recovery.host, TEXT),
     JOB_INFO("hidden", is_hidden, BOOL),
+    JOB_INFO("owning_class", owning_class, TEXT),
+    JOB_INFO("listed_user", listed_user, TEXT),
+    JOB_INFO("listed_uid", listed_uid, U32),
     JOB_INFO("cluster", cluster, TEXT),
     JOB_INFO("schedule", schedule, TEXT),
     JOB_INFO("listing_hosts", listing_hosts, U32),
@@ -452,6 +489,7 @@ static const struct hf_field JOB_LIST_out[] = {
     MEMBER("total_" word, out.jobs.totals[HF_JOB_##name], U64, OPTIONAL),
 #include "api/job_state.def"
 #undef HF_JOB_STATE
+    MEMBER("hidden_problems", out.jobs.hidden_problems, U64, OPTIONAL),
     MEMBER("now_ms", out.jobs.now_ms, I64, OPTIONAL),
     MEMBER("sealed", out.jobs.is_sealed, BOOL, OPTIONAL),
     MEMBER("moving", out.jobs.is_moving, BOOL, OPTIONAL),
@@ -488,6 +526,7 @@ const struct hf_field hf_cron_host_fields[] = {
     HF_FIELD(struct hf_cron_host, has_own_jobs, BOOL, OPTIONAL),
     HF_FIELD(struct hf_cron_host, problem, TEXT, OPTIONAL),
     HF_FIELD(struct hf_cron_host, unwatched, U32, OPTIONAL),
+    HF_FIELD_AS("listed_classes", struct hf_cron_host, classes, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field CRON_HOSTS_in[] = {
@@ -516,6 +555,9 @@ static const struct hf_field OUTPUT_SHOW_out[] = {
     MEMBER("token", out.output.token, DECIMAL, OPTIONAL),
     HF_FIELD_STRING_AS("output", struct hf_request, out.output.text, OPTIONAL,
                        HF_OUTPUT_SIZE),
+    MEMBER("failure_ms", out.output.failure_ms, I64, OPTIONAL),
+    HF_FIELD_STRING_AS("failure_output", struct hf_request,
+                       out.output.failure_text, OPTIONAL, HF_OUTPUT_SIZE),
     HF_FIELD_IGNORE_OTHERS,
 };
 

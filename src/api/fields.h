@@ -38,6 +38,7 @@ extern const struct hf_field hf_event_fields[]; /* struct hf_event */
 extern const struct hf_field hf_risk_fields[];  /* struct hf_class */
 extern const struct hf_field hf_job_info_fields[];
 extern const struct hf_field hf_cron_host_fields[];
+extern const struct hf_field hf_class_webhook_fields[];
 
 /* The body of an HTTP error response. */
 struct hf_wire_problem {
@@ -73,6 +74,7 @@ extern const struct hf_field hf_wire_problem_fields[];
         HF_CLASS_MEMBER("once_per_ms", once_per_ms, I64),                      \
         HF_CLASS_MEMBER("slots", slots, I64),                                  \
         HF_CLASS_MEMBER("keep_output", keep_output, BOOL),                     \
+        HF_CLASS_MEMBER("keep_all_output", keep_all_output, BOOL),             \
         HF_CLASS_MEMBER("entity", entity, BOOL),                               \
         HF_CLASS_MEMBER("shared", shared, BOOL),                               \
         HF_CLASS_MEMBER("fenced", fenced, BOOL),                               \

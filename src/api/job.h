@@ -125,6 +125,12 @@ struct hf_job_info {
     char cluster[HF_CLUSTER_NAME_SIZE];
     struct hf_recovery recovery;
     bool is_hidden; /* A class hides the key from some clients. */
+    /* The class of its line, or else of its last run, or else one that reserves
+     * its key; or "". */
+    char owning_class[HF_CLASS_NAME_SIZE];
+    /* The user of its line, preferably one with the uid of its run; or "". */
+    char listed_user[HF_USER_SIZE];
+    uint32_t listed_uid;
     /* See hf_job_name. It is "" unless the key is below local/IDENTITY/. */
     char name[HF_KEY_SEGMENT_MAX + sizeof(" on ") + HF_KEY_SEGMENT_MAX];
 };
@@ -173,6 +179,9 @@ struct hf_jobs_out {
     /* On a first page: how many jobs in each state pass all filters except
      * `states`. */
     uint64_t totals[HF_JOB_STATES];
+    /* On the first page of a query without a prefix, search or host: how many
+     * jobs that the client may not see have a problem. */
+    uint64_t hidden_problems;
     int64_t now_ms; /* the service's clock, in ms since 1970 */
     /* The cluster is sealed, so it may have lost records. */
     bool is_sealed;
@@ -195,6 +204,18 @@ struct hf_job_output {
     /* Fewer than HF_OUTPUT_SIZE bytes in the form of hf_escape_tail, or NULL.
      * The input is in the caller's memory; the request owns the answer. */
     char *text;
+    /* With "keep_output: all", in the answer: the same of an earlier run that
+     * has failed, and its start in ms since 1970; or NULL and 0. */
+    char *failure_text;
+    int64_t failure_ms;
+};
+
+/* The times of a job that the metrics show. Each is in ms, or 0 if unknown. */
+struct hf_job_times {
+    int64_t started_ms; /* the latest start, since 1970 */
+    int64_t success_ms; /* the end of the last success, since 1970 */
+    int64_t ran_ms;     /* of the last run that has ended */
+    int64_t usual_ms;
 };
 
 /*

@@ -13,6 +13,19 @@
 #define HF_NOTIFY_KEY "local/holdfast:servers/notify"
 enum { HF_WEBHOOK_SIZE = 1024 };
 
+/* The webhook that gets the problems of one class. */
+struct hf_class_webhook {
+    char class_name[HF_CLASS_NAME_SIZE];
+    char webhook[HF_WEBHOOK_SIZE];
+};
+/* The setting "notify", and the answer to NOTIFIER. All addresses are secrets.
+ */
+struct hf_webhooks {
+    char everything_else[HF_WEBHOOK_SIZE]; /* or "" */
+    struct hf_class_webhook *channels;     /* on the heap */
+    size_t channel_count;
+};
+
 /* The output of COPIER: the policy's settings of these names, or "". */
 enum { HF_SINK_URL_SIZE = 512 };
 struct hf_audit_sinks {
@@ -47,10 +60,26 @@ struct hf_notify_log {
     int64_t resumed_ms;
 };
 
-/* The input of POLICY_APPLY and REVOKE. */
+/* The files of a policy's folder, which must fit into one request. */
+#define HF_POLICY_SETTINGS_FILE "settings.yaml"
+#define HF_POLICY_CLASSES_FOLDER "classes.d"
+enum { HF_POLICY_FILES_SIZE = 64 * 1024, HF_POLICY_FILE_MARK = '\f' };
+
+/* The input of POLICY_APPLY, POLICY_CHECK and REVOKE. Without a folder and
+ * webhooks, the arbiter applies its own files. The strings are in the caller's
+ * memory, and may be NULL. */
 struct hf_policy_in {
-    bool force;   /* POLICY_APPLY: even from outdated files */
+    /* Apply even outdated files, and a change that has objections. */
+    bool force;
     bool dry_run; /* check, and change nothing */
+    bool has_folder;
+    char *settings; /* the text of the folder's settings */
+    /* For each of its class files: HF_POLICY_FILE_MARK, the name of the class,
+     * a newline, and the text. */
+    char *classes;
+    /* A text with only the setting "notify". Without a folder, all else stays.
+     */
+    char *webhooks;
     char identity[HF_IDENTITY_SIZE]; /* REVOKE: "cert:NAME" or "spiffe://ID" */
 };
 struct hf_policy_change {
@@ -60,10 +89,20 @@ struct hf_policy_change {
     char before[HF_CLASS_TEMPLATE_SIZE];
     char after[HF_CLASS_TEMPLATE_SIZE];
 };
+/* A harm that a change would do to a listed job, or to the keys of a class. */
+struct hf_policy_objection {
+    char subject[HF_KEY_SIZE]; /* the job's key, or "class NAME" */
+    char why[320];             /* not escaped */
+};
+enum { HF_POLICY_OBJECTIONS_MAX = 500 };
 struct hf_policy_out {
     struct hf_policy_change *items;
     size_t count;
     uint64_t version; /* the policy's version with these changes */
+    /* The first HF_POLICY_OBJECTIONS_MAX of `objection_total`. */
+    struct hf_policy_objection *objections;
+    size_t objection_count;
+    uint64_t objection_total;
 };
 
 /*

@@ -50,6 +50,9 @@ struct hf_caller {
     /* The caller is root or the arbiter itself, and so also sees the keys that
      * classes reserve for certain clients. */
     bool sees_all;
+    /* The policy lists it among the readers. It sees all classes, and how all
+     * jobs are doing, but no other hidden key, and no hidden output. */
+    bool is_reader;
     /* Only for CRON_SYNC: what its certificate says; see struct hf_host. Both
      * are 0 if it has none. */
     bool is_ephemeral;
@@ -197,7 +200,7 @@ struct hf_request {
         struct hf_policy_out policy;
         struct hf_audit_sinks sinks;
         struct hf_notify_log notify_log;
-        char webhook[HF_WEBHOOK_SIZE]; /* NOTIFIER: a URL, or "" */
+        struct hf_webhooks webhooks;
         struct hf_revocation revocation;
         struct hf_enrollment_out enrollment;
     } out;

@@ -438,3 +438,11 @@ const char *hf_yaml_boolean(const char *text)
         return "false";
     return text;
 }
+
+bool hf_yaml_is_blank(const char *text)
+{
+    (void)hf_accept(&text, "\xef\xbb\xbf");
+    while (*(text += strspn(text, " \t\r\n")) == '#')
+        text += strcspn(text, "\r\n");
+    return !*text;
+}

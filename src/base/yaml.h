@@ -72,6 +72,9 @@ enum hf_err hf_yaml_parse(struct hf_yaml *yaml, const char *file,
                           const char *bytes, size_t size,
                           struct hf_error *error);
 
+/* Return whether the text has only comments and empty lines. */
+bool hf_yaml_is_blank(const char *text);
+
 /* Free the tree, which makes all its nodes and texts invalid. */
 void hf_yaml_clear(struct hf_yaml *yaml);
 

@@ -148,6 +148,26 @@ const char *hf_core_trace(struct hf_core *core);
  */
 struct hf_policy_barrier hf_core_barrier(const struct hf_core *core);
 
+/* Return the class with this name, or NULL. */
+const struct hf_class *hf_core_find_class(const struct hf_core_classes *classes,
+                                          const char *name);
+
+/*
+ * In an arbiter: add to `to` what speaks against the classes `next`. That is
+ * each listed job whose line they would newly refuse, and each class that would
+ * newly open another's keys to other clients. Errors: NOMEM; UNAVAILABLE while
+ * the lists of the hosts are being loaded.
+ */
+enum hf_err hf_core_object(const struct hf_core *core,
+                           const struct hf_core_classes *next,
+                           struct hf_policy_out *to, struct hf_error *error);
+
+/* Return the key of the first listed or expected job from position *at on, set
+ * *times, and move *at behind it. Returns NULL at the end. Begin with 0. The
+ * key and the position are valid until the core's next step. */
+const char *hf_core_next_watched_job(const struct hf_core *core, size_t *at,
+                                     struct hf_job_times *times);
+
 /* Return whether the key is hidden from a client that no class names. */
 bool hf_core_is_hidden(const struct hf_core_classes *classes, const char *key);
 

@@ -18,6 +18,9 @@
 
 #define MEMBER(name) offsetof(struct hf_class, name)
 
+_Static_assert(MEMBER(keep_all_output) == MEMBER(keep_output) + 1,
+               "the bools of one choice are in a row");
+
 const struct hf_class_field hf_class_fields[] = {
 #define HF_CLASS_DURATION(path_, member, least_, most_, standard_, sentence_)  \
     {.path = path_,                                                            \
@@ -151,7 +154,8 @@ static enum hf_err read_choice(const struct reader *reader,
         return hf_yaml_error(&reader->yaml, node->mark, reader->error,
                              "%s: \"%.64s\" is not valid; use one of: %s",
                              field->path, node->text, field->values);
-    *(bool *)to = place == 1;
+    for (const char *rest = field->values; (rest = strchr(rest + 1, ' '));)
+        *(bool *)to++ = place-- > 0;
     return HF_ERR_OK;
 }
 
@@ -609,7 +613,7 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
                                  struct hf_buf *to)
 {
     const char *at = (const char *)class + field->offset;
-    size_t first;
+    const char *word;
     int64_t ms;
 
     switch (field->kind) {
@@ -628,10 +632,9 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
         ms = span_of(class, field);
         return hf_buf_add_str(to, ms ? hf_period_print(ms).text : "none");
     case HF_CLASS_FIELD_CHOICE:
-        first = strcspn(field->values, " ");
-        if (*(const bool *)at)
-            return hf_buf_add_str(to, field->values + first + 1);
-        return hf_buf_add(to, field->values, first);
+        for (word = field->values; strchr(word, ' ') && *(const bool *)at; at++)
+            word = strchr(word, ' ') + 1;
+        return hf_buf_add(to, word, strcspn(word, " "));
     case HF_CLASS_FIELD_TEMPLATE:
         return hf_buf_add_str(to, at);
     case HF_CLASS_FIELD_TEXT:

@@ -21,7 +21,8 @@ enum hf_class_field_kind {
     HF_CLASS_FIELD_COUNT,
     /* An int64_t as from hf_period_parse; 0 if it is not set. */
     HF_CLASS_FIELD_PERIOD,
-    /* A bool: false for the first of `values`, true for the second. */
+    /* One bool for each of `values` but the first, in a row. It is true for
+     * that value and all later ones. */
     HF_CLASS_FIELD_CHOICE,
     /* A text that is not blank, of up to `most` bytes. */
     HF_CLASS_FIELD_TEXT,

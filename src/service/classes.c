@@ -289,11 +289,7 @@ static const struct hf_class *keep(const struct hf_class_reading *reading)
 const struct hf_class *hf_classes_find(const struct hf_classes *classes,
                                        const char *name)
 {
-    for (size_t i = 0; i < classes->known.count; i++) {
-        if (strcmp(classes->list[i]->name, name) == 0)
-            return classes->list[i];
-    }
-    return NULL;
+    return hf_core_find_class(&classes->known, name);
 }
 
 bool hf_classes_have_rules(const struct hf_classes *classes)
@@ -305,29 +301,80 @@ bool hf_classes_have_rules(const struct hf_classes *classes)
     return false;
 }
 
-enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
-                            struct hf_error *error)
+static enum hf_err append(struct hf_classes *classes,
+                          const struct hf_class_reading *reading,
+                          struct hf_error *error)
 {
-    struct hf_class_reading reading;
     const struct hf_class *class;
-    enum hf_err err;
 
-    if (hf_classes_find(classes, name))
-        return HF_ERR_OK;
     if (classes->known.count == HF_CLASSES_MAX)
         return hf_error_set(error, HF_ERR_CONFIG,
                             "more than %d classes in one process",
                             HF_CLASSES_MAX);
-    err = hf_class_read(classes->sys, classes->folder, name, false, &reading,
-                        error);
-    if (err)
-        return err;
-    class = keep(&reading);
+    class = keep(reading);
     if (!class)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for a class");
     classes->list[classes->known.count++] = class;
     if (!classes->omission.code)
-        classes->omission = reading.omission;
+        classes->omission = reading->omission;
+    return HF_ERR_OK;
+}
+
+enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
+                            struct hf_error *error)
+{
+    struct hf_class_reading reading;
+    enum hf_err err;
+
+    if (hf_classes_find(classes, name))
+        return HF_ERR_OK;
+    err = hf_class_read(classes->sys, classes->folder, name, false, &reading,
+                        error);
+    return err ? err : append(classes, &reading, error);
+}
+
+/* ---- files that a client has sent ---------------------------------------- */
+
+/* `file` has the name, a newline and the text, in `size` bytes. */
+static enum hf_err parse_one(struct hf_classes *classes, const char *file,
+                             size_t size, struct hf_error *error)
+{
+    const char *newline = memchr(file, '\n', size);
+    struct hf_class_reading reading = {.is_built_in = false};
+    char name[HF_CLASS_NAME_SIZE + 1] = "";
+    char path[PATH_SIZE];
+
+    if (newline)
+        snprintf(name, sizeof(name), "%.*s", (int)(newline - file), file);
+    if (!newline || hf_class_check_name(name, NULL) ||
+        hf_classes_find(classes, name))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "each class file needs a valid name of its own");
+    snprintf(path, sizeof(path), "%s/%s.yaml", classes->folder, name);
+    if (hf_class_parse(name, path, newline + 1, size - strlen(name) - 1,
+                       &reading.class, &reading.omission, error))
+        return error->code;
+    return append(classes, &reading, error);
+}
+
+enum hf_err hf_classes_parse_all(struct hf_classes *classes, const char *files,
+                                 struct hf_error *error)
+{
+    while (*files++) {
+        size_t size = (size_t)(strchrnul(files, HF_POLICY_FILE_MARK) - files);
+
+        if (parse_one(classes, files, size, error))
+            return error->code;
+        files += size;
+    }
+    for (size_t i = 0; hf_classes_built_in[i]; i++) {
+        const struct hf_class_reading reading = {
+            .class = *hf_classes_built_in[i], .is_built_in = true};
+
+        if (!hf_classes_find(classes, reading.class.name) &&
+            append(classes, &reading, error))
+            return error->code;
+    }
     return HF_ERR_OK;
 }
 

@@ -93,4 +93,12 @@ enum hf_err hf_classes_read_all(struct hf_classes *classes,
                                 struct hf_buf *findings,
                                 struct hf_error *error);
 
+/*
+ * Fill an empty set with the built-in classes, and with the files in `files`,
+ * which has the form of `classes` in struct hf_policy_in. This opens no file.
+ * Errors: CONFIG, NOMEM.
+ */
+enum hf_err hf_classes_parse_all(struct hf_classes *classes, const char *files,
+                                 struct hf_error *error);
+
 #endif

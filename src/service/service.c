@@ -114,6 +114,11 @@ const char *hf_service_trace(struct hf_service *service)
     return hf_core_trace(service->core);
 }
 
+const struct hf_core *hf_service_core(const struct hf_service *service)
+{
+    return service->core;
+}
+
 struct hf_policy_barrier hf_service_barrier(const struct hf_service *service)
 {
     return hf_core_barrier(service->core);

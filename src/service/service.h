@@ -61,6 +61,9 @@ const char *hf_service_trace(struct hf_service *service);
 bool hf_service_has_session(const struct hf_service *service,
                             const struct hf_request *request);
 
+/* Return the core, for the functions of core/core.h that only read it. */
+const struct hf_core *hf_service_core(const struct hf_service *service);
+
 /* Return the policy barrier that the core has last read from the store. The
  * barrier is a notice that "lockctl policy apply" has changed some lock
  * classes, or is about to; see core/epoch/policy_barrier.h. */

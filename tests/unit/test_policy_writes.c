@@ -53,6 +53,7 @@ __wrap_hf_service_barrier(const struct hf_service *service)
 }
 
 static enum hf_err read_policy_files(struct arbiter_platform *platform,
+                                     const struct hf_policy_in *sent,
                                      struct policy_document *to,
                                      struct hf_error *error)
 {
@@ -60,6 +61,7 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
     static const struct hf_core_classes classes = {.list = list, .count = 1};
 
     (void)platform;
+    (void)sent;
     (void)error;
     assert_true(policy_document_fill(to, &classes, NULL, 0));
     return HF_ERR_OK;

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl policy apply` asks one arbiter to read its configuration and its
- * class files. That arbiter stores them as the policy, which all arbiters then
+ * `lockctl policy apply` sends a folder to one arbiter, or asks it to read its
+ * own files. That arbiter stores them as the policy, which all arbiters then
  * use. The command prints what has changed.
  */
 #include <inttypes.h>
 #include <string.h>
 
 #include "api/fields.h"
+#include "base/escape.h"
 #include "cli/table.h"
+#include "cmd/lockctl/class/folder.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/lockctl.h"
 #include "cmd/lockctl/context/output.h"
@@ -17,6 +19,13 @@ static const struct table_column columns[] = {
     {.title = "KIND"},   {.title = "NAME"},  {.title = "FIELD"},
     {.title = "BEFORE"}, {.title = "AFTER"}, {.title = NULL}};
 
+/* Only a dry run gets such an answer; an apply fails. */
+static bool would_be_refused(const struct lockctl *ctl,
+                             const struct hf_policy_out *out)
+{
+    return out->objection_count && !ctl->options.is_forced;
+}
+
 static void print_json(struct lockctl *ctl, const struct hf_request *request)
 {
     struct hf_json json;
@@ -24,12 +33,25 @@ static void print_json(struct lockctl *ctl, const struct hf_request *request)
 
     if (!request->out.policy.count)
         outcome = "unchanged";
+    else if (would_be_refused(ctl, &request->out.policy))
+        outcome = "would-refuse";
     else if (ctl->options.is_dry_run)
         outcome = "would-apply";
     lockctl_begin_json(ctl, &json);
     hf_json_text(&json, "outcome", outcome);
     hf_json_answer(&json, request);
     hf_json_end_line(&json);
+}
+
+static void print_objections(struct lockctl *ctl,
+                             const struct hf_policy_out *out)
+{
+    for (size_t i = 0; i < out->objection_count; i++)
+        hf_escape_line(&ctl->out, "%s: %s", out->objections[i].subject,
+                       out->objections[i].why);
+    if (out->objection_total > out->objection_count)
+        (void)hf_buf_printf(&ctl->out, "and %" PRIu64 " more\n",
+                            out->objection_total - out->objection_count);
 }
 
 static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)
@@ -49,8 +71,13 @@ static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)
      * column. */
     if (out->count)
         table_finish(&table, 0, &ctl->out);
+    print_objections(ctl, out);
     if (!out->count)
-        state = "is the same as the arbiter's files";
+        state = ctl->opts.operand_count || ctl->options.webhooks
+                    ? "is the same as these files"
+                    : "is the same as the arbiter's files";
+    else if (would_be_refused(ctl, out))
+        state = "would be refused without --force; nothing was changed";
     else if (ctl->options.is_dry_run)
         state = "would have these changes; nothing was changed";
     (void)hf_buf_printf(&ctl->out, "policy %" PRIu64 " %s\n", out->version,
@@ -85,13 +112,23 @@ static void warn_of_new_keys(const struct hf_policy_out *out)
     }
 }
 
-int lockctl_policy_apply(struct lockctl *ctl)
+static int apply(struct lockctl *ctl, const struct policy_texts *texts)
 {
-    struct hf_request *request = lockctl_request(ctl, HF_REQUEST_POLICY_APPLY);
+    bool has_folder = ctl->opts.operand_count > 0;
+    bool is_check =
+        has_folder && ctl->options.is_dry_run && !ctl->options.webhooks;
+    struct hf_request *request = lockctl_request(
+        ctl, is_check ? HF_REQUEST_POLICY_CHECK : HF_REQUEST_POLICY_APPLY);
     struct hf_error error;
 
-    request->in.policy.force = ctl->options.is_forced;
-    request->in.policy.dry_run = ctl->options.is_dry_run;
+    request->in.policy = (struct hf_policy_in){
+        .force = ctl->options.is_forced,
+        .dry_run = ctl->options.is_dry_run,
+        .has_folder = has_folder,
+        .settings = texts->settings.data,
+        .classes = texts->classes.data,
+        .webhooks = texts->webhooks.data,
+    };
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
@@ -99,5 +136,21 @@ int lockctl_policy_apply(struct lockctl *ctl)
     else
         print_text(ctl, &request->out.policy);
     warn_of_new_keys(&request->out.policy);
-    return 0;
+    return would_be_refused(ctl, &request->out.policy)
+               ? hf_err_status(HF_ERR_CONFIG)
+               : 0;
+}
+
+int lockctl_policy_apply(struct lockctl *ctl)
+{
+    const char *folder = ctl->opts.operand_count ? ctl->opts.operands[0] : NULL;
+    struct policy_texts texts;
+    struct hf_error error;
+    int status =
+        policy_texts_read(&texts, folder, ctl->options.webhooks, &error)
+            ? lockctl_fail(&error)
+            : apply(ctl, &texts);
+
+    policy_texts_clear(&texts);
+    return status;
 }

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -31,6 +32,26 @@ static const char *const spools[] = {"/var/spool/cron/crontabs",
 
 /* The functions that return int return 0 or an errno. */
 
+/* Only a name that no user can have is unknown, such as that of a command. */
+static bool imagine_account(const struct cron_host *host, const char *name,
+                            struct account *to)
+{
+    *to = (struct account){.home = "/", .real_home = "/"};
+    for (const struct account *at = host->accounts; at; at = at->next)
+        to->uid = MAX(to->uid, at->uid);
+    to->uid = strcmp(name, "root") == 0 ? 0 : to->uid + 1;
+    snprintf(to->name, sizeof(to->name), "%s", name);
+    return !strpbrk(name, "/=[($") && strcmp(name, "cd") != 0 &&
+           strcmp(name, "lockrun") != 0 && strlen(name) < sizeof(to->name);
+}
+
+static bool find_account(const struct cron_host *host, const char *name,
+                         struct account *to)
+{
+    return host->is_imagined ? imagine_account(host, name, to)
+                             : account_find(name, to);
+}
+
 static int set_account(struct cron_host *host, struct crontab_line *line)
 {
     struct account *account = host->accounts;
@@ -43,7 +64,7 @@ static int set_account(struct cron_host *host, struct crontab_line *line)
     account = malloc(sizeof(*account));
     if (!account)
         return ENOMEM;
-    if (!account_find(line->user, account)) {
+    if (!find_account(host, line->user, account)) {
         free(account);
         return 0;
     }
@@ -82,7 +103,7 @@ static void insert(struct cron_host *host, struct crontab *crontab)
 }
 
 /* Any line can spoil the file, whether it mentions lockrun or not. */
-static void check_users(struct crontab *crontab)
+static void check_users(const struct cron_host *host, struct crontab *crontab)
 {
     struct account known = {.name = "root"};
 
@@ -90,7 +111,7 @@ static void check_users(struct crontab *crontab)
         const struct crontab_line *line = &crontab->lines[i];
 
         if (line->command && strcmp(line->user, known.name) != 0 &&
-            !account_find(line->user, &known))
+            !find_account(host, line->user, &known))
             crontab_ignore_for(crontab, line, "names an unknown user");
     }
 }
@@ -112,7 +133,7 @@ static int add_text(struct cron_host *host, const struct crontab *model,
     crontab->text = strdup(text);
     is_parsed = crontab->text && crontab_parse(crontab);
     if (is_parsed && host->daemon.kind->is_all_or_nothing && !model->user[0])
-        check_users(crontab);
+        check_users(host, crontab);
     insert(host, crontab);
     if (!is_parsed)
         return ENOMEM;
@@ -257,6 +278,27 @@ enum hf_err cron_host_read(struct cron_host *host, struct hf_error *error)
     return hf_error_set_errno(
         error, errnum == ENOMEM ? HF_ERR_NOMEM : HF_ERR_UNAVAILABLE, errnum,
         "cannot read the crontabs");
+}
+
+enum hf_err cron_host_add(struct cron_host *host, const char *path,
+                          const char *user, struct hf_error *error)
+{
+    int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO)
+                                    : open(path, O_RDONLY | O_CLOEXEC);
+    struct crontab model = {.changed_ms = 1};
+    int errnum = fd < 0 ? errno : 0;
+
+    snprintf(model.name, sizeof(model.name), "%s", path);
+    snprintf(model.user, sizeof(model.user), "%s", user);
+    if (fd >= 0) {
+        errnum = add_from(host, &model, fd);
+        (void)close(fd);
+    }
+    if (!errnum)
+        return HF_ERR_OK;
+    return hf_error_set_errno(error,
+                              errnum == ENOMEM ? HF_ERR_NOMEM : HF_ERR_USAGE,
+                              errnum, "cannot read %s", path);
 }
 
 void cron_host_clear(struct cron_host *host)

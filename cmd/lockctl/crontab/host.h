@@ -15,6 +15,7 @@ struct cron_host {
      * account, or has NULL if its user is unknown. */
     struct account *accounts;
     struct cron_daemon daemon;
+    bool is_imagined; /* It is not this machine, so each user exists. */
 };
 
 /*
@@ -24,6 +25,11 @@ struct cron_host {
  * Errors: NOMEM, UNAVAILABLE.
  */
 enum hf_err cron_host_read(struct cron_host *host, struct hf_error *error);
+
+/* Adds a file, or standard input for "-", to an imagined host. `user` is "" if
+ * each line names its own. Errors: NOMEM, USAGE (it cannot be read). */
+enum hf_err cron_host_add(struct cron_host *host, const char *path,
+                          const char *user, struct hf_error *error);
 
 void cron_host_clear(struct cron_host *host);
 

@@ -49,27 +49,36 @@ static void check_sync(const struct user_jobs *user)
                 : "this cron needs that line in root's crontab");
 }
 
+enum hf_err host_faults_among_users(struct host_jobs *all,
+                                    struct hf_error *error)
+{
+    struct hf_table first_users = {.count = 0};
+    enum hf_err err = HF_ERR_OK;
+
+    for (size_t i = 0; !err && i < all->count; i++)
+        err = check_users(&first_users, &all->users[i], error);
+    hf_table_clear(&first_users);
+    return err;
+}
+
 enum hf_err host_faults_find(const struct user_jobs *model, unsigned *count,
                              struct hf_error *error)
 {
+    /* Without an arbiter there is no sync, and each user has another store, so
+     * equal keys do no harm. */
     bool has_arbiter = model->transport &&
                        hf_supports(model->transport, HF_FEATURE_MANY_HOSTS);
-    struct hf_table first_users = {.count = 0};
     struct host_jobs all;
     enum hf_err err = host_jobs_read(&all, model, error);
 
+    if (has_arbiter && host_faults_among_users(&all, error))
+        err = error->code;
     *count = 0;
     for (size_t i = 0; i < all.count; i++) {
         *count += all.users[i].line_count;
-        /* Without an arbiter there is no sync, and each user has another store,
-         * so equal keys do no harm. */
-        if (has_arbiter) {
-            if (check_users(&first_users, &all.users[i], error))
-                err = error->code;
+        if (has_arbiter)
             check_sync(&all.users[i]);
-        }
     }
-    hf_table_clear(&first_users);
     host_jobs_clear(&all);
     return err;
 }

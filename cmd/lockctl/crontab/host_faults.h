@@ -13,4 +13,9 @@
 enum hf_err host_faults_find(const struct user_jobs *model, unsigned *count,
                              struct hf_error *error);
 
+/* Reports only the keys that several users of a host of the fleet have. Error:
+ * NOMEM. */
+enum hf_err host_faults_among_users(struct host_jobs *all,
+                                    struct hf_error *error);
+
 #endif

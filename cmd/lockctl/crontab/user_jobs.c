@@ -65,6 +65,11 @@ static bool is_one_host(const struct user_jobs *jobs)
            !hf_supports(jobs->transport, HF_FEATURE_MANY_HOSTS);
 }
 
+static bool knows_classes(const struct user_jobs *jobs)
+{
+    return jobs->transport || jobs->classes;
+}
+
 static bool differs(const char *of_line, const char *ours)
 {
     return *of_line && (!ours || strcmp(of_line, ours) != 0);
@@ -103,6 +108,14 @@ static enum hf_err find_class(struct search *search, struct hf_error *error)
 
     if (strcmp(search->class.name, name) == 0)
         return HF_ERR_OK;
+    for (size_t i = 0; jobs->classes && i < jobs->classes->count; i++) {
+        if (strcmp(jobs->classes->items[i].name, name) == 0) {
+            search->class = jobs->classes->items[i];
+            return HF_ERR_OK;
+        }
+    }
+    if (jobs->classes)
+        return hf_error_set(error, HF_ERR_CONFIG, "unknown class \"%s\"", name);
     snprintf(describe.class_name, sizeof(describe.class_name), "%s", name);
     if (hf_call(jobs->sys, jobs->transport, &describe, error))
         return error->code;
@@ -323,7 +336,7 @@ static bool has_left_fleet(struct search *search)
 {
     struct hf_error ignored;
 
-    return search->jobs->transport && !is_one_host(search->jobs) &&
+    return knows_classes(search->jobs) && !is_one_host(search->jobs) &&
            may_have_left_fleet(search) && !find_class(search, &ignored) &&
            job_class_is_for_fleet(&search->class);
 }
@@ -340,7 +353,8 @@ static enum hf_err prepare_judgement(struct search *search,
         .call = &search->call,
         .place.is_one_host = is_one_host(jobs),
         /* The sync has no store until it has the user's rights and a limit. */
-        .may_look_at_files = jobs->transport || jobs->reporter.report,
+        .may_look_at_files =
+            !jobs->classes && (jobs->transport || jobs->reporter.report),
     };
     if (!search->call.has_options)
         return HF_ERR_OK;
@@ -348,7 +362,7 @@ static enum hf_err prepare_judgement(struct search *search,
     judged->place.is_default_store =
         is_one_host(jobs) && !jobs->is_store_chosen && !*store_of_line(search);
     judged->has_left_fleet = has_left_fleet(search);
-    if (judged->has_other_store || !jobs->transport)
+    if (judged->has_other_store || !knows_classes(jobs))
         return HF_ERR_OK;
     if (find_class(search, error))
         return error->code;
@@ -380,7 +394,7 @@ static enum hf_err add_call(struct search *search, struct hf_error *error)
     if (call->kind != LINE_CALL_KNOWN)
         return HF_ERR_OK;
     find_zone(search);
-    if (!jobs->transport)
+    if (!knows_classes(jobs))
         add_schedule(search);
     else if (runs && is_scheduled && !call->is_conditional)
         return describe_job(search, &job, error) ? error->code
@@ -482,7 +496,15 @@ enum hf_err host_jobs_read(struct host_jobs *all, const struct user_jobs *model,
                            struct hf_error *error)
 {
     *all = (struct host_jobs){.users = NULL};
-    if (cron_host_read(&all->host, error) || add_user(all, model, 0, error))
+    if (cron_host_read(&all->host, error))
+        return error->code;
+    return host_jobs_find(all, model, error);
+}
+
+enum hf_err host_jobs_find(struct host_jobs *all, const struct user_jobs *model,
+                           struct hf_error *error)
+{
+    if (add_user(all, model, 0, error))
         return error->code;
     for (const struct account *account = all->host.accounts; account;
          account = account->next) {

@@ -24,6 +24,8 @@ struct user_jobs {
     /* The open store, for the rules of classes. If it is NULL, no line becomes
      * a job, and `schedules` is filled instead. */
     struct hf_transport *transport;
+    /* For an imagined host, which has no store: all classes; or else NULL. */
+    const struct hf_risk_out *classes;
     const char *store;    /* as --store or HOLDFAST_STORE names it, or NULL */
     bool is_store_chosen; /* see hf_store_is_chosen */
     struct cron_reporter reporter; /* Its function may be NULL. */
@@ -70,6 +72,10 @@ struct host_jobs {
  * `model`. Clear `all` even after an error. Errors: those of cron_host_read and
  * user_jobs_find. */
 enum hf_err host_jobs_read(struct host_jobs *all, const struct user_jobs *model,
+                           struct hf_error *error);
+
+/* The same for all->host, which the caller has filled. */
+enum hf_err host_jobs_find(struct host_jobs *all, const struct user_jobs *model,
                            struct hf_error *error);
 
 /* Returns the jobs of this user, or NULL if no line is that user's. */

@@ -15,6 +15,7 @@
 #include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/read/history.h"
 #include "cmd/lockctl/read/job_name.h"
+#include "cmd/lockctl/read/jobs.h"
 #include "cmd/lockctl/read/refused.h"
 
 /* On a narrow terminal, the columns with the highest `drop` are left out
@@ -23,6 +24,7 @@ static const struct table_column columns[] = {
     {.title = "KEY", .folds = true},
     {.title = "SINCE"},
     {.title = "RAN", .is_right = true},
+    {.title = "USUAL", .is_right = true, .drop = 6},
     {.title = "WAITED", .is_right = true, .drop = 2},
     {.title = "OUTCOME"},
     {.title = "MODE", .drop = 7},
@@ -33,7 +35,15 @@ static const struct table_column columns[] = {
     {.title = "FORCED BY"},
     {.title = NULL}};
 
-static void print_text(struct lockctl *ctl, const struct history *history)
+/* What the record says, if the operand is one job. Otherwise it is all zeros.
+ */
+struct record {
+    struct hf_job_info job;
+    struct job_outputs outputs;
+};
+
+static void print_text(struct lockctl *ctl, const struct history *history,
+                       const struct hf_job_info *job)
 {
     struct table table;
 
@@ -48,12 +58,15 @@ static void print_text(struct lockctl *ctl, const struct history *history)
                               : run->key);
         table_add(&table, time_print(who->since_wall_ms).text);
         table_add(&table, history_run_time(entry).text);
+        table_add(&table, job->usual_ms && i + 1 == history->runs.count
+                              ? history_duration(job->usual_ms).text
+                              : "");
         table_add(&table, history_waited(entry).text);
         table_add(&table, history_outcome(entry).text);
         table_add(&table,
                   who->mode == HF_SHARED ? hf_mode_names[who->mode] : "");
         table_add(&table, hf_holder_where(who));
-        holder_add_user_cell(&table, who);
+        jobs_add_user_cell(&table, job, who);
         table_add(&table, who->program);
         table_add(&table, who->note);
         table_add(&table, hold_force_text(&run->force).text);
@@ -76,8 +89,41 @@ static void print_refused(struct lockctl *ctl, const struct history *refused)
     }
 }
 
+static void print_output(struct lockctl *ctl, const char *run, int64_t since_ms,
+                         char *output)
+{
+    if (!*output)
+        return;
+    (void)hf_buf_printf(&ctl->out, "\nthe end of the output of the %s, %s:\n",
+                        run, time_print(since_ms).text);
+    while (output && *output)
+        (void)hf_buf_printf(&ctl->out, "  | %s\n", strsep(&output, "\n"));
+}
+
+/* At each time of a fleet's line, all hosts but one skip it. So the count of
+ * its skips says nothing, unlike that of the times without a run. */
+static void print_after_table(struct lockctl *ctl,
+                              const struct history *refused,
+                              struct record *record)
+{
+    const struct hf_job_info *job = &record->job;
+
+    if (!job->schedule[0] || job->listing_hosts < 2)
+        print_refused(ctl, refused);
+    if (job->misses)
+        (void)hf_buf_printf(&ctl->out,
+                            "scheduled times without a run since yesterday: "
+                            "%" PRIu32 "\n",
+                            job->misses);
+    print_output(ctl, "last failure", record->outputs.failure_ms,
+                 record->outputs.of_failure);
+    print_output(ctl, "last run", job->last.who.since_wall_ms,
+                 record->outputs.of_last_run);
+}
+
 static void print_json(struct lockctl *ctl, const struct history *history,
-                       const struct history *refused)
+                       const struct history *refused,
+                       const struct record *record)
 {
     struct hf_json json;
 
@@ -86,6 +132,12 @@ static void print_json(struct lockctl *ctl, const struct history *history,
         hf_json_i64(&json, "began_ms", history->first_ms);
     if (history->has_gaps)
         hf_json_bool(&json, "gaps", true);
+    if (record->job.usual_ms)
+        hf_json_i64(&json, "usual_ms", record->job.usual_ms);
+    if (record->outputs.of_last_run[0])
+        hf_json_text(&json, "output", record->outputs.of_last_run);
+    if (record->outputs.of_failure[0])
+        hf_json_text(&json, "failure_output", record->outputs.of_failure);
     hf_json_array(&json, "runs");
     for (size_t i = 0; i < history->runs.count; i++)
         history_json(&json, NULL, &history->runs.list[i]);
@@ -148,6 +200,7 @@ int lockctl_history(struct lockctl *ctl)
     char key[HF_KEY_SIZE];
     struct history history = {.key = key, .with_slots = true};
     struct history refused = {.key = key};
+    struct record record = {.job.state = 0};
     struct hf_error error;
 
     ctl->accepts_partial = true;
@@ -162,12 +215,15 @@ int lockctl_history(struct lockctl *ctl)
     filter_runs(&ctl->options, history.from_ms, &history.runs);
     if (!ctl->options.is_failed && !ctl->options.count.is_given)
         read_refused(ctl, history.is_exact_key, &refused);
+    if (history.is_exact_key && history.runs.count &&
+        jobs_read_one(ctl, key, &record.job))
+        jobs_read_outputs(ctl, &record.job, &record.outputs);
     if (ctl->options.is_json) {
-        print_json(ctl, &history, &refused);
+        print_json(ctl, &history, &refused, &record);
     } else {
         if (history.runs.count)
-            print_text(ctl, &history);
-        print_refused(ctl, &refused);
+            print_text(ctl, &history, &record.job);
+        print_after_table(ctl, &refused, &record);
     }
     if (history.runs.count == 0 && refused.records.count == 0 &&
         history.first_ms && !ctl->options.is_failed)

@@ -260,7 +260,7 @@ static void add_row(struct lockctl *ctl, const struct listing *listing,
                strlen(job->info.schedule) > SCHEDULE_SHOWN ? "..." : "");
     add_count(table, names_hosts ? job->info.listing_hosts : 0);
     if (who->since_wall_ms || job->owner)
-        holder_add_user_cell(table, who);
+        jobs_add_user_cell(table, &job->info, who);
     else
         table_add(table, "");
     /* The key of a shell line names only the shell. */

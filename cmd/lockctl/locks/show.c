@@ -31,6 +31,7 @@
 #include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/read/history.h"
 #include "cmd/lockctl/read/job_name.h"
+#include "cmd/lockctl/read/jobs.h"
 #include "cmd/lockctl/read/list.h"
 #include "cmd/lockctl/read/other_users.h"
 #include "cmd/lockctl/read/refused.h"
@@ -53,6 +54,7 @@ struct shown {
      */
     struct list all;
     struct history refused;
+    struct hf_job_info job; /* all zeros unless the key is a job that runs */
     struct hf_wall wall;
     struct hf_buf why;
     struct process_tree tree; /* the exclusive holder's processes */
@@ -141,6 +143,42 @@ static const char *relation_to_caller(const struct hf_hold_info *info)
     return "which is you";
 }
 
+static struct phrase describe_user(const struct shown *shown,
+                                   const struct hf_holder *who)
+{
+    const char *name = jobs_listed_user(&shown->job, who);
+
+    if (hf_holder_is_workload(who))
+        return phrase_of("%" PRIu32, who->uid);
+    if (name)
+        return phrase_of("%s (%" PRIu32 ")", name, who->uid);
+    return phrase_of("%s", user_print(who->uid, who->host).text);
+}
+
+/* What somebody on call needs to know about a job that runs. */
+static void add_running_job(const struct shown *shown,
+                            const struct hf_hold_info *info)
+{
+    struct hf_buf *to = &shown->ctl->out;
+    const struct hf_job_info *job = &shown->job;
+    const char *host = hf_holder_host(&info->who);
+
+    if (info->kind != HF_HOLD || !job->running_since_ms)
+        return;
+    line_add(to, "running", "on %s for %s; %s%s%s", host,
+             age_print(info->age_ms).text,
+             job->state == HF_JOB_SLOW ? "that is slow, and " : "",
+             job->usual_ms ? "it usually takes " : "it has had no success yet",
+             job->usual_ms ? history_duration(job->usual_ms).text : "");
+    if (!hf_holder_is_workload(&info->who))
+        line_add(to, "to stop", "on %s: kill %" PRIu32, host, info->who.pid);
+    if (hf_supports(shown->ctl->transport, HF_FEATURE_MANY_HOSTS))
+        line_add(to, "to force",
+                 "two operators: lockctl force-release %s --token %" PRIu64
+                 " --reason TEXT",
+                 info->key, info->token);
+}
+
 static void add_holder(const struct shown *shown,
                        const struct hf_hold_info *info)
 {
@@ -150,9 +188,7 @@ static void add_holder(const struct shown *shown,
 
     (void)hf_buf_add(to, "\n", 1);
     line_add(to, "holder", "%s, pid %" PRIu32 ", user %s, %s",
-             hf_holder_where(who), who->pid,
-             hf_holder_is_workload(who) ? phrase_of("%" PRIu32, who->uid).text
-                                        : user_print(who->uid, who->host).text,
+             hf_holder_where(who), who->pid, describe_user(shown, who).text,
              relation_to_caller(info));
     if (hf_holder_where(who) != who->host)
         line_add(to, "host", "%s", who->host);
@@ -429,7 +465,10 @@ static void print_text(const struct shown *shown)
 
     line_add(to, "key", "%s", shown->show.key);
     line_add(to, "why", "%s", shown->why.data);
-    add_refused(shown);
+    for (size_t i = 0; i < shown->show.out.records.info_count; i++)
+        add_running_job(shown, &shown->show.out.records.infos[i]);
+    if (!shown->job.schedule[0] || shown->job.listing_hosts < 2)
+        add_refused(shown);
     for (size_t i = 0; i < shown->show.out.records.info_count; i++) {
         const struct hf_hold_info *info = &shown->show.out.records.infos[i];
 
@@ -496,6 +535,8 @@ static void print_json(const struct shown *shown)
     hf_json_text(&json, "key", shown->show.key);
     hf_json_text(&json, "why", shown->why.data);
     refused_json(&json, refused_find(&shown->refused, shown->show.key, 0));
+    if (shown->job.usual_ms)
+        hf_json_i64(&json, "usual_ms", shown->job.usual_ms);
     infos_json(shown, &json, HF_HOLD, "holders");
     infos_json(shown, &json, HF_WAITER, "waiters");
     hf_json_u64(&json, "waiting", shown->show.out.records.waiting);
@@ -545,6 +586,8 @@ static void explain_key(struct shown *shown)
         .waiting = show->out.records.waiting,
         .wall = shown->wall,
         .is_sealed = shown->epoch.out.epoch.sealed,
+        .has_arbiter =
+            hf_supports(shown->ctl->transport, HF_FEATURE_MANY_HOSTS),
     };
 
     for (size_t i = 0; i < show->out.records.info_count; i++) {
@@ -612,6 +655,8 @@ int lockctl_show(struct lockctl *ctl)
         return lockctl_fail(&error);
     shown.refused.key = shown.show.key;
     refused_read(ctl, &shown.refused);
+    if (shown.show.out.records.info_count)
+        (void)jobs_read_one(ctl, shown.show.key, &shown.job);
     shown.wall = ctl->sys.wall(&ctl->sys);
     explain_key(&shown);
     if (shown.show.out.records.info_count)

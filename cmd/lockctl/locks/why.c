@@ -148,6 +148,16 @@ static void say_held(const struct why *why, const struct sum *sum,
         say_waiting(why, to);
         return;
     }
+    /* A holder renews after a third of its lease. */
+    if (why->has_arbiter && hold_state_of(holder) == HOLD_LEASE &&
+        holder->lease_remaining_ms >= holder->lease_ttl_ms / 2) {
+        (void)hf_buf_printf(to,
+                            "held for %s; free when its holder ends, or stops "
+                            "renewing the lease",
+                            age_print(holder->age_ms).text);
+        say_waiting(why, to);
+        return;
+    }
     switch (hold_state_of(holder)) {
     case HOLD_LIVE:
     case HOLD_LEFT:

@@ -18,6 +18,7 @@ struct why {
     size_t info_count;
     uint64_t waiting; /* all waiters, even if `infos` is incomplete */
     struct hf_wall wall;
+    bool has_arbiter; /* Then only a lease ever shows that a job is alive. */
     bool is_sealed;
     /* The pid of the exclusive holder's lockrun if that process is stopped,
      * otherwise 0. */

@@ -3,8 +3,13 @@
 #include "cmd/lockctl/notify/deliver.h"
 
 #include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "base/json.h"
@@ -12,8 +17,6 @@
 #include "http/curl.h"
 #include "subprocess/child.h"
 
-/* Both limits are well below the TTL of the lock (election.c), which is not
- * renewed during a delivery. */
 #define WEBHOOK_LIMIT_S 10L
 #define COMMAND_LIMIT "15s"
 
@@ -54,17 +57,18 @@ static void hide_address(char answer[ANSWER_SIZE], const char *url)
     }
 }
 
-static CURLcode post(const char *url, const char *body, bool *is_unreachable,
-                     long *status, char answer[ANSWER_SIZE])
+static CURLcode post(struct destination to, const char *body,
+                     struct receipt *receipt, long *status,
+                     char answer[ANSWER_SIZE])
 {
     char why[CURL_ERROR_SIZE]; /* not used, because it may quote the address */
     const struct hf_curl_options options = {
-        .url = url, .allows_http = true, .why = why};
+        .url = to.webhook, .allows_http = true, .why = why};
     CURL *easy = curl_easy_init();
     struct curl_slist *headers =
         curl_slist_append(NULL, "Content-Type: application/json");
     CURLcode result = CURLE_OUT_OF_MEMORY;
-    curl_off_t connected_us = 0;
+    curl_off_t connected_us = 0, retry_after_s = 0;
 
     if (headers && hf_curl_set_up(easy, &options) &&
         !curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers) &&
@@ -72,11 +76,14 @@ static CURLcode post(const char *url, const char *body, bool *is_unreachable,
         !curl_easy_setopt(easy, CURLOPT_POSTFIELDS, body) &&
         !curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, keep_start) &&
         !curl_easy_setopt(easy, CURLOPT_WRITEDATA, answer) &&
-        !curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY, (long)*is_unreachable) &&
+        !curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY,
+                          (long)to.was_unreachable) &&
         !curl_easy_setopt(easy, CURLOPT_TIMEOUT, WEBHOOK_LIMIT_S))
         result = curl_easy_perform(easy);
     (void)curl_easy_getinfo(easy, CURLINFO_CONNECT_TIME_T, &connected_us);
-    *is_unreachable = result && !connected_us;
+    (void)curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &retry_after_s);
+    receipt->is_unreachable = result && !connected_us;
+    receipt->retry_after_s = retry_after_s;
     if (!result)
         result = curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, status);
     curl_easy_cleanup(easy);
@@ -84,9 +91,10 @@ static CURLcode post(const char *url, const char *body, bool *is_unreachable,
     return result;
 }
 
-enum hf_err deliver_to_webhook(const char *url, const char *text,
-                               bool *is_unreachable, struct hf_error *error)
+static enum hf_err deliver_to_webhook(struct destination to, const char *text,
+                                      struct receipt *receipt)
 {
+    struct hf_error *error = &receipt->error;
     struct hf_buf body = HF_BUF_INIT(BODY_MAX);
     CURLcode result = CURLE_OUT_OF_MEMORY;
     char answer[ANSWER_SIZE] = "";
@@ -98,7 +106,7 @@ enum hf_err deliver_to_webhook(const char *url, const char *text,
     hf_json_text(&json, "text", text);
     hf_json_object_end(&json);
     if (!hf_json_end(&json))
-        result = post(url, body.data, is_unreachable, &status, answer);
+        result = post(to, body.data, receipt, &status, answer);
     hf_buf_clear(&body);
     if (result)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
@@ -114,14 +122,14 @@ enum hf_err deliver_to_webhook(const char *url, const char *text,
                             "the webhook answered with the status %ld; "
                             "redirects are not followed",
                             status);
-    hide_address(answer, url);
+    hide_address(answer, to.webhook);
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
                         "the webhook answered with the status %ld%s%.*s",
                         status, answer[0] ? ": " : "", QUOTE_MAX, answer);
 }
 
-enum hf_err deliver_to_command(const char *command, const char *text,
-                               struct hf_error *error)
+static enum hf_err deliver_to_command(const char *command, const char *text,
+                                      struct hf_error *error)
 {
     struct child child = {.out = STDERR_FILENO};
     int status;
@@ -141,4 +149,67 @@ enum hf_err deliver_to_command(const char *command, const char *text,
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "notify_command failed with the status %d", status);
     return HF_ERR_OK;
+}
+
+static _Noreturn void deliver_in_child(struct destination to, const char *text,
+                                       int fd)
+{
+    struct receipt receipt = {.retry_after_s = 0};
+
+    /* After our death, another server posts the same news. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (to.command)
+        (void)deliver_to_command(to.command, text, &receipt.error);
+    else
+        (void)deliver_to_webhook(to, text, &receipt);
+    _exit(write(fd, &receipt, sizeof(receipt)) != sizeof(receipt));
+}
+
+enum hf_err delivery_start(struct delivery *delivery, struct destination to,
+                           const char *text, struct hf_error *error)
+{
+    int ends[2];
+    pid_t pid;
+
+    if (pipe2(ends, O_CLOEXEC))
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot begin a delivery");
+    pid = fork();
+    if (pid == 0)
+        deliver_in_child(to, text, ends[1]);
+    if (pid < 0) {
+        (void)hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                 "cannot begin a delivery");
+        (void)close(ends[0]);
+    } else {
+        *delivery = (struct delivery){.pid = pid, .fd = ends[0]};
+    }
+    (void)close(ends[1]);
+    return pid < 0 ? error->code : HF_ERR_OK;
+}
+
+bool delivery_finish(struct delivery *delivery, int wait_ms,
+                     struct receipt *receipt)
+{
+    struct pollfd end = {.fd = delivery->fd, .events = POLLIN};
+
+    if (poll(&end, 1, wait_ms) <= 0)
+        return false;
+    if (read(delivery->fd, receipt, sizeof(*receipt)) != sizeof(*receipt)) {
+        *receipt = (struct receipt){.retry_after_s = 0};
+        (void)hf_error_set(&receipt->error, HF_ERR_UNAVAILABLE,
+                           "the process that delivers has died");
+    }
+    delivery_abort(delivery);
+    return true;
+}
+
+void delivery_abort(struct delivery *delivery)
+{
+    if (!delivery->pid)
+        return;
+    (void)kill(delivery->pid, SIGKILL);
+    (void)hf_wait_child(delivery->pid);
+    (void)close(delivery->fd);
+    *delivery = (struct delivery){.pid = 0};
 }

@@ -1,27 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Delivers one notification. Both functions block for at most about 15 s. Their
- * errors contain no part of the address or the command, so anybody may see
- * them. Error: UNAVAILABLE. */
+/*
+ * Delivers one notification in a child process, so that a slow webhook holds up
+ * nothing else. A delivery ends within about 15 s.
+ */
 #ifndef LOCKCTL_NOTIFY_DELIVER_H
 #define LOCKCTL_NOTIFY_DELIVER_H
 
 #include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
 
 #include "base/err.h"
 
-/*
- * Posts {"text": TEXT}. Only a status from 200 to 299 is a success. The
- * error quotes the answer, in which Slack and Mattermost give the reason.
- *
- * Sets *is_unreachable to whether no connection could be made. If that is true
- * already, it only connects, and fails. A text from the time in which our own
- * network was down would otherwise be posted just as it stops being true.
- */
-enum hf_err deliver_to_webhook(const char *url, const char *text,
-                               bool *is_unreachable, struct hf_error *error);
-/* Runs a shell command with `text` as its input. What it prints goes to our
- * standard error. */
-enum hf_err deliver_to_command(const char *command, const char *text,
-                               struct hf_error *error);
+struct destination {
+    /* A shell command that gets the text as its input, or NULL. What it prints
+     * goes to our standard error. */
+    const char *command;
+    /* Otherwise {"text": TEXT} is posted here. Only a status from 200 to 299 is
+     * a success. */
+    const char *webhook;
+    /* Only connect, and fail. A text from the time in which our own network was
+     * down would otherwise be posted just as it stops being true. */
+    bool was_unreachable;
+};
+
+struct receipt {
+    /* OK or UNAVAILABLE. It quotes the answer, in which Slack and Mattermost
+     * give the reason, but no part of the address or the command. */
+    struct hf_error error;
+    bool is_unreachable;   /* No connection could be made. */
+    int64_t retry_after_s; /* as a rate limit has asked, or 0 */
+};
+
+/* It is all zeros unless it is under way. */
+struct delivery {
+    pid_t pid;
+    int fd;
+};
+
+/* Starts a delivery. Error: UNAVAILABLE. */
+enum hf_err delivery_start(struct delivery *delivery, struct destination to,
+                           const char *text, struct hf_error *error);
+/* Waits for at most `wait_ms`, or without a limit if that is -1. If the
+ * delivery has ended by then, sets *receipt and returns true. */
+bool delivery_finish(struct delivery *delivery, int wait_ms,
+                     struct receipt *receipt);
+/* Ends a delivery, if it is under way. The message may have arrived. */
+void delivery_abort(struct delivery *delivery);
 
 #endif

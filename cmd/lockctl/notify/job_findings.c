@@ -4,7 +4,9 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "base/duration.h"
 #include "base/utc.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/read/jobs.h"
@@ -12,26 +14,36 @@
 enum {
     /* More outputs would not fit into a message. */
     OUTPUTS_MAX = 4,
-    /* Recoveries are read from this long before the last reading. That covers
-     * the differences between clocks. */
-    OVERLAP_MS = HF_CLOCK_TOLERANCE_MS,
     /* The end of a failure waits for a second run that is due this soon. */
     CONFIRM_MS = 3 * 60 * 1000,
     /* The summary names so many of the jobs that have missed times. */
     MISSING_JOBS_NAMED = 12
 };
 
-/* Returns whether it has asked the arbiter. */
-static bool add_output(struct poller *poller, const struct hf_job_info *job,
+/* Two classes may reserve one key, and each keeps its output to itself. */
+static bool may_show_output(const struct channel *channel,
+                            const struct hf_job_info *job)
+{
+    return !job->is_hidden ||
+           (channel->address.class_name[0] &&
+            strcmp(channel->address.class_name, job->last.who.class_name) == 0);
+}
+
+static void add_output(struct poller *poller, const struct hf_job_info *job,
                        const struct finding *finding)
 {
-    char output[HF_OUTPUT_SIZE];
+    struct channel *channel =
+        channels_find(poller->channels, job->owning_class);
+    struct job_outputs outputs;
 
-    if (!job->has_output || job->is_hidden)
-        return false;
-    jobs_read_output(poller->ctl, job, output);
-    tracker_add_output(poller->tracker, finding, output);
-    return true;
+    if ((!job->has_output && !finding->recovery_id) ||
+        !may_show_output(channel, job) || channel->outputs_read >= OUTPUTS_MAX)
+        return;
+    channel->outputs_read++;
+    jobs_read_outputs(poller->ctl, job, &outputs);
+    tracker_add_output(&channel->tracker, finding,
+                       finding->recovery_id ? outputs.of_failure
+                                            : outputs.of_last_run);
 }
 
 static bool has_lost_its_lock(const struct hf_job_info *job)
@@ -42,21 +54,40 @@ static bool has_lost_its_lock(const struct hf_job_info *job)
            (ending == HF_ENDING_LOST || ending == HF_ENDING_UNKNOWN);
 }
 
-/* Reads the force-releases if one of them may explain a failure. An error
- * leaves the list empty, because the failures must be told anyway. */
-static void read_forces(struct poller *poller, const struct history_jobs *jobs,
+/* Reads the open requests, and the approved ones too if they may explain a
+ * failure. An error leaves the list empty, because the failures must be told
+ * anyway. Returns whether it is complete. */
+static bool read_forces(struct poller *poller, const struct history_jobs *jobs,
                         struct hf_request *forces)
 {
     struct hf_error ignored;
-    bool is_needed = false;
 
-    *forces = (struct hf_request){.kind = HF_REQUEST_FORCE_LIST,
-                                  .is_partial = true,
-                                  .in.force.all = true};
+    *forces =
+        (struct hf_request){.kind = HF_REQUEST_FORCE_LIST, .is_partial = true};
     for (size_t i = 0; i < jobs->count; i++)
-        is_needed |= has_lost_its_lock(&jobs->list[i].info);
-    if (is_needed && lockctl_call(poller->ctl, forces, &ignored))
-        hf_request_clear(forces);
+        forces->in.force.all |= has_lost_its_lock(&jobs->list[i].info);
+    if (!lockctl_call(poller->ctl, forces, &ignored))
+        return true;
+    hf_request_clear(forces);
+    return false;
+}
+
+static void see_force(struct poller *poller, const struct hf_force *force)
+{
+    struct phrase subject = phrase_of("lock %s", force->hold.key);
+    struct phrase text = phrase_of(
+        "%s asks to force it free, and a second operator has %s to agree: %s",
+        force->approval.asked_by, hf_age_print(force->remaining_ms).text,
+        force->approval.reason);
+    const struct finding finding = {.source = SOURCE_JOBS,
+                                    .subject = subject.text,
+                                    .state = "waiting for approval",
+                                    .text = text.text,
+                                    .command = "lockctl requests"};
+
+    if (!force->approved_wall_ms && force->remaining_ms > 0)
+        (void)channels_observe(poller->channels, force->hold.who.class_name,
+                               &finding);
 }
 
 /* Returns a force-release of the run's key that was approved after the run's
@@ -111,9 +142,8 @@ static const char *verb_for(const struct hf_job_info *job)
     return job->failures || !hf_job_is_problem(job->state) ? "history" : "jobs";
 }
 
-/* Counts down *outputs_left if it reads the job's output. */
 static void see_job(struct poller *poller, const struct hf_job_info *job,
-                    const struct hf_request *forces, size_t *outputs_left)
+                    const struct hf_request *forces)
 {
     bool has_recovered = !hf_job_is_problem(job->state);
     struct phrase subject = phrase_of("job %s", hf_job_name(job));
@@ -136,8 +166,8 @@ static void see_job(struct poller *poller, const struct hf_job_info *job,
         .key = job->last.key,
     };
 
-    if (tracker_observe(poller->tracker, &finding) && *outputs_left)
-        *outputs_left -= add_output(poller, job, &finding);
+    if (channels_observe(poller->channels, job->owning_class, &finding))
+        add_output(poller, job, &finding);
 }
 
 /* A job that is due again soon makes up for its skip by itself. */
@@ -160,7 +190,7 @@ static void see_skip(struct poller *poller, const struct hf_job_info *job)
                                     .key = job->last.key};
 
     if (!job->next_ms || job->next_ms > poller->now_ms + HF_PERIOD_HOUR)
-        (void)tracker_observe(poller->tracker, &finding);
+        (void)channels_observe(poller->channels, job->owning_class, &finding);
 }
 
 /* A gap in the service is an outage once it is known to have cost a run. */
@@ -180,7 +210,8 @@ static int64_t yesterday_ms(const struct poller *poller)
     return (poller->now_ms / HF_PERIOD_DAY - 1) * HF_PERIOD_DAY;
 }
 
-static void see_misses(struct poller *poller, const struct history_jobs *jobs)
+static void see_misses(struct poller *poller, struct channel *channel,
+                       const struct history_jobs *jobs)
 {
     struct phrase names = {""}, text;
     struct finding finding = {.source = SOURCE_NOTES,
@@ -194,8 +225,11 @@ static void see_misses(struct poller *poller, const struct history_jobs *jobs)
     for (size_t i = 0; i < jobs->count; i++) {
         const struct hf_job_info *job = &jobs->list[i].info;
 
+        if (!job->misses ||
+            channels_find(poller->channels, job->owning_class) != channel)
+            continue;
         misses += job->misses;
-        if (job->misses && count++ < MISSING_JOBS_NAMED)
+        if (count++ < MISSING_JOBS_NAMED)
             names = phrase_of("%s%s%s (%" PRIu32 ")", names.text,
                               names.text[0] ? ", " : "", hf_job_name(job),
                               job->misses);
@@ -205,16 +239,28 @@ static void see_misses(struct poller *poller, const struct history_jobs *jobs)
                      count == 1 ? "" : "s", names.text,
                      count > MISSING_JOBS_NAMED ? ", ..." : "");
     if (misses)
-        (void)tracker_observe(poller->tracker, &finding);
+        (void)channel_observe(channel, &finding);
+}
+
+/* Returns the earliest time since which a channel lacks the jobs. */
+static int64_t begin_reading(struct poller *poller)
+{
+    int64_t read_ms = poller->now_ms;
+
+    for (struct channel *at = poller->channels; at; at = at->next) {
+        read_ms = MIN(read_ms, at->read_ms);
+        at->outputs_read = 0;
+    }
+    return read_ms;
 }
 
 enum hf_err job_findings_read(struct poller *poller, struct hf_error *error)
 {
-    int64_t since_ms = poller->jobs_read_ms - OVERLAP_MS;
+    int64_t since_ms = begin_reading(poller) - CHANNEL_OVERLAP_MS;
     const struct job_query query = {
         .states = hf_job_problems,
         .recovered_since_ms = since_ms,
-        .missed_since_ms = tracker_needs(poller->tracker, SOURCE_NOTES)
+        .missed_since_ms = channels_need(poller->channels, SOURCE_NOTES)
                                ? yesterday_ms(poller)
                                : poller->gap_from_ms,
         .skips_other_users = true,
@@ -222,26 +268,30 @@ enum hf_err job_findings_read(struct poller *poller, struct hf_error *error)
     struct hf_jobs_out summary = {.items = NULL};
     struct history history = {.key = ""};
     struct hf_request forces;
-    size_t outputs_left = OUTPUTS_MAX;
     enum hf_err err = jobs_read(poller->ctl, &query, &history, &summary, error);
     bool has_all_clusters = !err && !poller->ctl->missing[0];
+    bool has_forces = read_forces(poller, &history.jobs, &forces);
 
-    read_forces(poller, &history.jobs, &forces);
     poller->ctl->missing[0] = '\0';
     for (size_t i = 0; i < history.jobs.count; i++) {
         const struct hf_job_info *job = &history.jobs.list[i].info;
 
         if (hf_job_is_problem(job->state) || job->recovery.at_ms >= since_ms)
-            see_job(poller, job, &forces, &outputs_left);
+            see_job(poller, job, &forces);
         if (job->resumed_ms >= since_ms)
             see_skip(poller, job);
         see_cost_of_gap(poller, job);
     }
-    see_misses(poller, &history.jobs);
-    if (has_all_clusters)
-        poller->jobs_read_ms = poller->now_ms;
-    if (has_all_clusters && !summary.is_sealed && !summary.is_moving)
-        tracker_complete(poller->tracker, SOURCE_JOBS);
+    for (size_t i = 0; i < forces.out.forces.count; i++)
+        see_force(poller, &forces.out.forces.items[i]);
+    for (struct channel *at = poller->channels; at; at = at->next) {
+        see_misses(poller, at, &history.jobs);
+        if (has_all_clusters && !channel_is_busy(at))
+            at->read_ms = poller->now_ms;
+    }
+    if (has_all_clusters && has_forces && !summary.is_sealed &&
+        !summary.is_moving)
+        channels_complete(poller->channels, SOURCE_JOBS);
     hf_request_clear(&forces);
     history_clear(&history);
     return err;

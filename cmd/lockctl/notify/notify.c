@@ -17,19 +17,43 @@
 #include "cmd/lockctl/context/output.h"
 #include "cmd/lockctl/notify/notifier.h"
 
+/* Returns the last failure, and notes the others. */
+static enum hf_err check_receipts(const struct notifier *notifier,
+                                  struct hf_error *error)
+{
+    enum hf_err err = HF_ERR_OK;
+
+    for (const struct channel *at = &notifier->first; at; at = at->next) {
+        const char *name = at->address.class_name;
+
+        if (!at->undelivered[0])
+            continue;
+        if (err)
+            lockctl_note("%s", error->text);
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE, "%s", at->undelivered);
+        if (*name)
+            (void)hf_error_wrap(error, "class %s", name);
+    }
+    return err;
+}
+
 static enum hf_err send_test(struct notifier *notifier, struct hf_error *error)
 {
     struct lockctl *ctl = notifier->ctl;
     struct hf_json json;
 
-    if (notifier_test(notifier, error))
+    if (notifier_test(notifier, error) || check_receipts(notifier, error))
         return error->code;
+    if (!notifier_serves(notifier, &notifier->first))
+        lockctl_note("nobody is told of the servers, or of other classes; add "
+                     "everything_else to the setting notify");
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
         hf_json_text(&json, "outcome", "delivered");
         hf_json_end_line(&json);
     } else {
-        (void)hf_buf_add_str(&ctl->out, "the test message was delivered\n");
+        (void)hf_buf_printf(&ctl->out, "the test message was delivered%s\n",
+                            notifier->first.next ? " to each webhook" : "");
     }
     return HF_ERR_OK;
 }

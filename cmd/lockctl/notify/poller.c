@@ -12,6 +12,7 @@
 #include "base/utc.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/notify/job_findings.h"
+#include "cmd/lockctl/notify/summary.h"
 #include "cmd/lockctl/read/jobs.h"
 
 #define HEALTH_LIMIT hf_duration_ms(5000)
@@ -23,62 +24,39 @@ static void see(struct poller *poller, const struct finding *finding,
                 bool is_problem)
 {
     if (is_problem)
-        (void)tracker_observe(poller->tracker, finding);
-    else
-        tracker_observe_healthy(poller->tracker, finding);
+        (void)channel_observe(poller->channels, finding);
+    else if (!channel_is_busy(poller->channels))
+        tracker_observe_healthy(&poller->channels->tracker, finding);
 }
 
-/* ---- what only a summary lists ------------------------------------------- */
-
-static void see_pause(struct poller *poller, const struct hf_freeze *freeze)
+/* The checks of servers are only for the first channel. */
+static void complete(struct poller *poller, enum notify_source source)
 {
-    struct phrase text =
-        phrase_of("for another %s, by %s (%s)",
-                  hf_age_print(freeze->until_wall_ms - poller->now_ms).text,
-                  hf_freeze_author(freeze), freeze->why);
-    const struct finding finding = {
-        .source = SOURCE_PAUSES,
-        .subject = freeze->prefix[0] ? freeze->prefix : "all jobs",
-        .state = "paused",
-        .text = text.text,
-        .command = ""};
-
-    (void)tracker_observe(poller->tracker, &finding);
+    if (!channel_is_busy(poller->channels))
+        tracker_complete(&poller->channels->tracker, source);
 }
 
-static void see_waiver(struct poller *poller, const struct hf_class *class)
+static void set_posting(struct poller *poller, bool is_posting)
 {
-    struct phrase subject = phrase_of("class %s", class->name);
-    struct phrase text = phrase_of("the waiver of %s has expired on %s",
-                                   class->waiver.owner, class->waiver.expires);
-    const struct finding finding = {.source = SOURCE_NOTES,
-                                    .subject = subject.text,
-                                    .state = "expired",
-                                    .text = text.text,
-                                    .command = "lockctl report risk"};
-
-    if (hf_waiver_end(&class->waiver) * 1000 <= poller->now_ms)
-        (void)tracker_observe(poller->tracker, &finding);
-}
-
-/* A list that cannot be read is left out of the summary. */
-static void read_pauses_and_waivers(struct poller *poller)
-{
-    struct hf_request freezes = {.kind = HF_REQUEST_FREEZE_LIST};
-    struct hf_request risks = {.kind = HF_REQUEST_RISK};
-    struct hf_error ignored;
-
-    (void)lockctl_call(poller->ctl, &freezes, &ignored);
-    for (size_t i = 0; i < freezes.out.freezes.count; i++)
-        see_pause(poller, &freezes.out.freezes.items[i]);
-    (void)lockctl_call(poller->ctl, &risks, &ignored);
-    for (size_t i = 0; i < risks.out.risks.count; i++)
-        see_waiver(poller, &risks.out.risks.items[i]);
-    hf_request_clear(&freezes);
-    hf_request_clear(&risks);
+    poller->is_posting = is_posting;
+    for (struct channel *at = poller->channels; at; at = at->next) {
+        if (!channel_is_busy(at))
+            at->tracker.is_posting = is_posting;
+    }
 }
 
 /* ---- hosts --------------------------------------------------------------- */
+
+/* A host concerns each class of which it has lines. */
+static void tell_classes(struct poller *poller, const struct hf_cron_host *host,
+                         const struct finding *finding)
+{
+    struct phrase classes = phrase_of("%s", host->classes);
+
+    for (char *rest = classes.text; rest;)
+        (void)channel_observe(
+            channels_find(poller->channels, strsep(&rest, " ")), finding);
+}
 
 static void see_host(struct poller *poller, const struct hf_cron_host *host)
 {
@@ -102,7 +80,7 @@ static void see_host(struct poller *poller, const struct hf_cron_host *host)
         .key = host->id,
     };
 
-    (void)tracker_observe(poller->tracker, &finding);
+    tell_classes(poller, host, &finding);
 }
 
 static void see_unwatched_lines(struct poller *poller,
@@ -122,7 +100,7 @@ static void see_unwatched_lines(struct poller *poller,
         .key = host->id,
     };
 
-    (void)tracker_observe(poller->tracker, &finding);
+    tell_classes(poller, host, &finding);
 }
 
 static enum hf_err read_hosts(struct poller *poller, struct hf_error *error)
@@ -140,7 +118,7 @@ static enum hf_err read_hosts(struct poller *poller, struct hf_error *error)
             see_unwatched_lines(poller, host);
     }
     if (!err)
-        tracker_complete(poller->tracker, SOURCE_HOSTS);
+        channels_complete(poller->channels, SOURCE_HOSTS);
     free(hosts.items);
     return err;
 }
@@ -188,7 +166,7 @@ static void see_service(struct poller *poller, const char *what,
                                     .command = command,
                                     .meaning = sentence.text};
 
-    (void)tracker_observe(poller->tracker, &finding);
+    see(poller, &finding, true);
 }
 
 static bool is_about_grants(const struct hf_check *check)
@@ -272,6 +250,21 @@ static void see_server(struct poller *poller,
     see(poller, &finding, !server->healthy);
 }
 
+/* A team cannot be told that it is told nothing. */
+static void see_webhook(struct poller *poller, const struct channel *team)
+{
+    struct phrase subject =
+        phrase_of("webhook of class %s", team->address.class_name);
+    const struct finding finding = {.source = SOURCE_CLUSTER,
+                                    .subject = subject.text,
+                                    .state = "failing",
+                                    .text = team->undelivered,
+                                    .command =
+                                        "lockctl notify --test # on a server"};
+
+    see(poller, &finding, team->undelivered[0]);
+}
+
 static void see_health(struct poller *poller, const struct hf_health *health,
                        bool can_grant)
 {
@@ -284,15 +277,17 @@ static void see_health(struct poller *poller, const struct hf_health *health,
         if (check->level > worst && !check->can_wait)
             worst = check->level;
     }
+    for (const struct channel *at = poller->channels->next; at; at = at->next)
+        see_webhook(poller, at);
     /* A server that is cut off would take all others for dead. */
     for (size_t i = 0; can_grant && i < health->server_count; i++)
         see_server(poller, &health->servers[i]);
     /* The arbiter leaves out the checks that depend on a failed one, so a
      * missing result does not always mean that its problem is over. */
     if (worst != HF_CHECK_CRITICAL)
-        tracker_complete(poller->tracker, SOURCE_CLUSTER);
+        complete(poller, SOURCE_CLUSTER);
     if (worst == HF_CHECK_OK)
-        tracker_complete(poller->tracker, SOURCE_SERVER);
+        complete(poller, SOURCE_SERVER);
 }
 
 /* ---- the poster ---------------------------------------------------------- */
@@ -316,8 +311,7 @@ static void note_gap(struct poller *poller, int64_t until_ms)
  * while. That was a gap in the service if nobody else has seen any either.
  * Returns false if the log cannot be read, or another server is to post.
  */
-static bool catch_up(struct poller *poller, uint64_t token, bool can_grant,
-                     bool has_peers)
+static bool catch_up(struct poller *poller, uint64_t token, bool can_grant)
 {
     struct notify_log *log = &poller->log;
     bool has_resumed =
@@ -327,16 +321,17 @@ static bool catch_up(struct poller *poller, uint64_t token, bool can_grant,
     int64_t resumed_ms = 0;
 
     if (is_new || has_resumed) {
-        if (!notify_log_load(poller->ctl, log, poller->tracker, &resumed_ms))
+        if (!notify_log_load(poller->ctl, log, poller->channels, &resumed_ms))
             return false;
         poller->log_token = token;
-        poller->jobs_read_ms = log->told_ms ? log->told_ms : poller->now_ms;
+        for (struct channel *at = poller->channels; at; at = at->next)
+            at->read_ms = at->told_ms ? at->told_ms : poller->now_ms;
     }
     if (!can_grant)
         return true;
     /* Only this server may have been away. A peer that has served meanwhile
      * takes the lock, and tells of no outage. */
-    if (has_peers && log->served_ms &&
+    if (poller->has_peers && log->served_ms &&
         resumed_ms - log->served_ms >= HF_OUTAGE_MS &&
         poller->yielded_for_ms != resumed_ms) {
         poller->yielded_for_ms = resumed_ms;
@@ -374,9 +369,11 @@ static void see_outage(struct poller *poller)
                                     .recovery_id = log->outage_from_ms,
                                     .meaning = "Jobs start again"};
 
-    if (poller->now_ms - log->outage_until_ms < HF_PERIOD_HOUR ||
-        log->told_ms < log->outage_until_ms)
-        (void)tracker_observe(poller->tracker, &finding);
+    for (struct channel *at = poller->channels; at; at = at->next) {
+        if (poller->now_ms - log->outage_until_ms < HF_PERIOD_HOUR ||
+            at->told_ms < log->outage_until_ms)
+            (void)channel_observe(at, &finding);
+    }
 }
 
 /*
@@ -392,10 +389,10 @@ static void poll_for_all(struct poller *poller, enum notify_holder holder,
     if (poller->log.outage_from_ms)
         see_outage(poller);
     if (!read_hosts(poller, &error) && !job_findings_read(poller, &error)) {
-        if (tracker_needs(poller->tracker, SOURCE_PAUSES))
-            read_pauses_and_waivers(poller);
+        if (channels_need(poller->channels, SOURCE_PAUSES))
+            summary_read(poller);
     } else if (holder != HOLDER_SELF) {
-        poller->tracker->is_posting = false;
+        set_posting(poller, false);
     } else if (can_grant) {
         see_service(poller, "list of jobs", "cannot tell how jobs are doing",
                     error.text, "lockctl doctor");
@@ -416,15 +413,17 @@ void poller_run(struct poller *poller, enum notify_holder holder,
                 uint64_t token)
 {
     struct hf_health health = {.now_ms = 0};
-    struct tracker *tracker = poller->tracker;
     struct hf_error error;
     bool can_grant;
 
-    tracker->is_posting = false;
+    set_posting(poller, false);
     if (holder == HOLDER_OTHER) {
         poller->log = (struct notify_log){.saved_ms = 0};
         poller->log_token = 0;
-        tracker_load(tracker, "");
+        for (struct channel *at = poller->channels; at; at = at->next) {
+            at->told_ms = 0;
+            tracker_load(&at->tracker, "");
+        }
     }
     if (read_health(poller, &health, &error)) {
         see_service(poller, "arbiter", "can start no job", error.text,
@@ -435,18 +434,18 @@ void poller_run(struct poller *poller, enum notify_holder holder,
     }
     poller->now_ms = health.now_ms;
     poller->is_moving = is_moving(&health);
+    poller->has_peers = health.server_count > 1;
     can_grant = see_grants(poller, &health);
     poller->has_seen_no_grants |= !can_grant || holder == HOLDER_UNKNOWN;
-    if (holder == HOLDER_SELF &&
-        !catch_up(poller, token, can_grant, health.server_count > 1))
+    if (holder == HOLDER_SELF && !catch_up(poller, token, can_grant))
         holder = HOLDER_UNKNOWN;
     if (holder == HOLDER_UNKNOWN && can_grant && !poller->is_moving)
         see_service(poller, "notifier", "sees no server that tells of jobs",
                     "nobody gets the lock " HF_NOTIFY_KEY, "lockctl doctor");
-    tracker->is_posting = poller->log_token != 0;
-    if (tracker->is_posting)
+    set_posting(poller, poller->log_token != 0);
+    if (poller->is_posting)
         poll_for_all(poller, holder, can_grant);
     see_health(poller, &health, can_grant);
-    tracker_complete(tracker, SOURCE_SERVICE);
+    complete(poller, SOURCE_SERVICE);
     hf_health_clear(&health);
 }

@@ -317,6 +317,17 @@ void tracker_add_output(struct tracker *tracker, const struct finding *finding,
         set_text(tracker, &entry->output, output);
 }
 
+void tracker_forget(struct tracker *tracker, const struct finding *finding)
+{
+    struct tracked *entry = tracker->count ? find(tracker, finding) : NULL;
+
+    if (!entry)
+        return;
+    entry->phase = CLOSED;
+    entry->unsent = 0;
+    entry->is_sent_open = false;
+}
+
 void tracker_observe_healthy(struct tracker *tracker,
                              const struct finding *finding)
 {
@@ -444,8 +455,9 @@ static bool is_too_soon(const struct tracker *tracker)
 {
     int64_t gap_ms = (int64_t)MESSAGE_GAP_MS << MIN(tracker->repeats, 10);
 
-    return tracker->attempt_ms && tracker->now_ms - tracker->attempt_ms <
-                                      MIN(gap_ms, REPEAT_GAP_MOST_MS);
+    return tracker->now_ms < tracker->postponed_ms ||
+           (tracker->attempt_ms && tracker->now_ms - tracker->attempt_ms <
+                                       MIN(gap_ms, REPEAT_GAP_MOST_MS));
 }
 
 /* Returns whether it is time to post, and if so counts that as an attempt. */
@@ -523,6 +535,11 @@ void tracker_delivered(struct tracker *tracker)
 void tracker_unconfirmed(struct tracker *tracker)
 {
     tracker->repeats++;
+}
+
+void tracker_postpone(struct tracker *tracker, int64_t seconds)
+{
+    tracker->postponed_ms = tracker->now_ms + MIN(seconds, 3600) * 1000;
 }
 
 /* ---- the notification log ------------------------------------------------ */

@@ -62,6 +62,7 @@ struct tracker {
     int64_t previous_ms;   /* when the round before this one began */
     int64_t news_since_ms; /* 0 while there is nothing to tell */
     int64_t attempt_ms;    /* the last attempt to post, or 0 */
+    int64_t postponed_ms;  /* no attempt before this */
     unsigned int repeats;  /* attempts in a row that the chat may have shown */
     /* The log lacked room for some subjects. So all that was over until then,
      * by the clock of the `recovery_id`s, counts as told. The caller sets the
@@ -84,6 +85,8 @@ bool tracker_observe(struct tracker *tracker, const struct finding *finding);
 /* Adds a copy of a job's output to a finding that has been recorded. */
 void tracker_add_output(struct tracker *tracker, const struct finding *finding,
                         const char *output);
+/* Drops all that is known about the subject, without a message. */
+void tracker_forget(struct tracker *tracker, const struct finding *finding);
 /* Records that the subject has no problem. */
 void tracker_observe_healthy(struct tracker *tracker,
                              const struct finding *finding);
@@ -100,6 +103,9 @@ void tracker_delivered(struct tracker *tracker);
 /* Records that it has reached the chat, which has not confirmed it. The next
  * attempt then waits twice as long as the last, unless there is more news. */
 void tracker_unconfirmed(struct tracker *tracker);
+/* Records that the chat wants no attempt for so long, of which at most an hour
+ * counts. */
+void tracker_postpone(struct tracker *tracker, int64_t seconds);
 /* Appends lines that say what the poster has delivered or held back, the open
  * problems first, until *to has almost `most` bytes. */
 void tracker_save(const struct tracker *tracker, size_t most,

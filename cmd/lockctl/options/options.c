@@ -166,6 +166,26 @@ static const struct hf_opt classes_options[] = {
     HF_OPT_END,
 };
 
+static const char *const cron_names[] = {"debian", "cronie", "busybox", NULL};
+
+static const struct hf_opt cron_check_options[] = {
+    OPT(classes, TEXT, .names = "classes", .argument = "DIR",
+        .offer = HF_OFFER_FILE,
+        .summary = "Read the class files from DIR.",
+        .help = "Judge by the class files in DIR, such as classes.d of a "
+                "policy's folder. The default is the arbiter's classes, or "
+                "without one, this machine's.")
+    OPT(user, TEXT, .names = "user", .argument = "NAME", .most = 32,
+        .summary = "The files are crontabs of the user NAME.",
+        .help = "The files are crontabs of that user. Otherwise each line names "
+                "its user, as in /etc/cron.d.")
+    OPT(cron, WORD, .names = "cron", .argument = "KIND", .words = cron_names,
+        .summary = "Judge for debian, cronie or busybox.",
+        .help = "Read the files as that cron does: debian, cronie or busybox. "
+                "The default is this machine's.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt epoch_show_options[] = {
     OPT(fails_if_sealed, FLAG, .names = "check",
         .summary = "Exit with 69 if the store is sealed.",
@@ -295,12 +315,20 @@ static const struct hf_opt drill_options[] = {
 static const struct hf_opt apply_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .summary = "Show the differences, and change nothing.",
-        .help = "Print how the files differ from the current policy, and "
-                "change nothing.")
+        .help = "Print how the files differ from the current policy, and which "
+                "listed lines would stop. The exit status is then 78 if the "
+                "apply would be refused.")
+    OPT(webhooks, TEXT, .names = "webhooks", .argument = "FILE", .most = 1024,
+        .offer = HF_OFFER_FILE,
+        .summary = "Replace the webhooks by those in FILE.",
+        .help = "FILE has only the setting notify, and other users must not be "
+                "able to read it; - is standard input. Without a FOLDER, the "
+                "rest of the policy stays.")
     OPT(is_forced, FLAG, .names = "force",
-        .summary = "Undo what another server has applied.",
-        .help = "Apply this server's files even though another server has "
-                "applied changes that they may lack.")
+        .summary = "Apply even if lines would stop.",
+        .help = "Apply the files even if listed lines would stop, if a class "
+                "would reserve the keys of another, or if they are this "
+                "server's own and may undo a later apply.")
     HF_OPT_END,
 };
 
@@ -526,7 +554,7 @@ static const struct hf_exit exits[] = {
 const struct hf_tool lockctl_tool = {
     .name = "lockctl",
     .version = PACKAGE_VERSION,
-    .summary = "Show who holds a lock, and release locks by hand.",
+    .summary = "See how jobs are doing, run and pause them, and manage locks.",
     .manual = "lockctl(1)",
     .usages = usages,
     .options = common_options,

@@ -37,6 +37,7 @@ struct lockctl_options {
     const char *report;
     const char *identity; /* a file with a private key of age */
     const char *stamps;
+    const char *webhooks; /* a file, or "-" */
     struct hf_opt_duration ready_wait;
     struct hf_opt_duration max_time;
     struct hf_opt_duration max_age;
@@ -69,6 +70,8 @@ struct lockctl_options {
     struct hf_opt_number keys;
     const char *since;
     struct hf_opt_word sort;
+    struct hf_opt_word cron; /* debian, cronie or busybox */
+    const char *user;
 };
 
 /* The tables of options, commands and exit statuses. */

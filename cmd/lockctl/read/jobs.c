@@ -8,8 +8,11 @@
 #include <unistd.h>
 
 #include "base/escape.h"
+#include "base/host_name.h"
+#include "client/call.h"
 #include "cmd/lockctl/context/call.h"
 #include "cmd/lockctl/context/output.h"
+#include "cmd/lockctl/print/hold.h"
 #include "cmd/lockctl/read/other_users.h"
 
 /* What the readers of all stores share. */
@@ -113,23 +116,75 @@ enum hf_err jobs_read(struct lockctl *ctl, const struct job_query *query,
     return err;
 }
 
-void jobs_read_output(struct lockctl *ctl, const struct hf_job_info *job,
-                      char to[HF_OUTPUT_SIZE])
+static void take_text(char to[HF_OUTPUT_SIZE], const char *text)
+{
+    hf_escape_tail(to, HF_OUTPUT_SIZE, text ? text : "",
+                   text ? strlen(text) : 0);
+}
+
+void jobs_read_outputs(struct lockctl *ctl, const struct hf_job_info *job,
+                       struct job_outputs *to)
 {
     struct hf_request show = {.kind = HF_REQUEST_OUTPUT_SHOW};
     const struct hf_job_output *output = &show.out.output;
     struct hf_error error;
 
-    to[0] = '\0';
-    if (!job->has_output)
-        return;
     memcpy(show.key, job->last.key, sizeof(show.key));
     memcpy(show.cluster, job->cluster, sizeof(show.cluster));
     if (lockctl_call(ctl, &show, &error))
         lockctl_note("the output of %s is left out: %s", show.key, error.text);
-    else if (output->text && output->token == job->last.token)
-        hf_escape_tail(to, HF_OUTPUT_SIZE, output->text, strlen(output->text));
+    take_text(to->of_last_run,
+              output->token == job->last.token ? output->text : NULL);
+    take_text(to->of_failure, output->failure_text);
+    to->failure_ms = output->failure_ms;
     hf_request_clear(&show);
+}
+
+void jobs_read_output(struct lockctl *ctl, const struct hf_job_info *job,
+                      char to[HF_OUTPUT_SIZE])
+{
+    struct job_outputs outputs;
+
+    to[0] = '\0';
+    if (!job->has_output)
+        return;
+    jobs_read_outputs(ctl, job, &outputs);
+    memcpy(to, outputs.of_last_run, HF_OUTPUT_SIZE);
+}
+
+bool jobs_read_one(struct lockctl *ctl, const char *key, struct hf_job_info *to)
+{
+    struct hf_request list = {.kind = HF_REQUEST_JOB_LIST, .exact_key = true};
+    const struct hf_jobs_out *page = &list.out.jobs;
+    bool is_found;
+
+    snprintf(list.key, sizeof(list.key), "%s", key);
+    is_found =
+        !hf_call(&ctl->sys, ctl->transport, &list, NULL) && page->count == 1;
+    if (is_found)
+        *to = page->items[0];
+    hf_request_clear(&list);
+    return is_found;
+}
+
+const char *jobs_listed_user(const struct hf_job_info *job,
+                             const struct hf_holder *who)
+{
+    return job->listed_user[0] && job->listed_uid == who->uid &&
+                   !hf_host_name_is_ours(who->host)
+               ? job->listed_user
+               : NULL;
+}
+
+void jobs_add_user_cell(struct table *table, const struct hf_job_info *job,
+                        const struct hf_holder *who)
+{
+    const char *name = jobs_listed_user(job, who);
+
+    if (name)
+        table_add(table, name);
+    else
+        holder_add_user_cell(table, who);
 }
 
 static enum hf_err read_this_host(struct lockctl *ctl,

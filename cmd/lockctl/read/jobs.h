@@ -3,6 +3,7 @@
 #ifndef LOCKCTL_READ_JOBS_H
 #define LOCKCTL_READ_JOBS_H
 
+#include "cli/table.h"
 #include "cmd/lockctl/crontab/user_jobs.h"
 #include "cmd/lockctl/read/history.h"
 
@@ -27,6 +28,29 @@ struct job_query {
 enum hf_err jobs_read(struct lockctl *ctl, const struct job_query *query,
                       struct history *history, struct hf_jobs_out *summary,
                       struct hf_error *error);
+
+/* What is kept of a job's output, escaped. Each text may be "". */
+struct job_outputs {
+    char of_last_run[HF_OUTPUT_SIZE];
+    char of_failure[HF_OUTPUT_SIZE]; /* an earlier run */
+    int64_t failure_ms;              /* the start of that one */
+};
+/* Gets them. An error is only noted. */
+void jobs_read_outputs(struct lockctl *ctl, const struct hf_job_info *job,
+                       struct job_outputs *to);
+
+/* Gets the job that this key names from our own store. Returns false if there
+ * is not exactly one, or it cannot be read. */
+bool jobs_read_one(struct lockctl *ctl, const char *key,
+                   struct hf_job_info *to);
+
+/* Returns the name that the job's line has for the user of a run on another
+ * host, or NULL. */
+const char *jobs_listed_user(const struct hf_job_info *job,
+                             const struct hf_holder *who);
+/* Adds a cell with that name, or else as holder_add_user_cell does. */
+void jobs_add_user_cell(struct table *table, const struct hf_job_info *job,
+                        const struct hf_holder *who);
 
 /* Gets the output of the job's failed run, or "". An error is only noted. */
 void jobs_read_output(struct lockctl *ctl, const struct hf_job_info *job,

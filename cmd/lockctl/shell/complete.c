@@ -55,6 +55,10 @@ static void offer_keys(struct lockctl *ctl, const char *prefix,
          * is repeated; offer it only once. */
         if (i > 0 && strcmp(key, list.lines[i - 1].info->key) == 0)
             continue;
+        /* A job that runs is known by its name. */
+        if (list.lines[i].info->who.run.started_ms && !strchr(prefix, '/') &&
+            *prefix && !hf_begins_with(short_of(key, prefix), prefix))
+            offer_name(job_name_of(key).text, prefix, to);
         offer_name(short_of(key, prefix), prefix, to);
     }
     list_clear(&list);

@@ -140,15 +140,21 @@ static void send_output(struct run *run)
 
 void report_output(struct run *run, int status)
 {
+    const struct hf_class *rules = &run->fsm.rules;
+    bool is_logged = run->options->log.index != LOG_TO_NONE;
+
     if (!run->output.pid)
         return;
     output_decide(&run->output, status != 0);
-    if (status == 0 && run->options->log.index == LOG_TO_NONE)
+    if (status == 0 && !is_logged && !rules->keep_all_output)
         return;
     output_read_tail(&run->output, TAIL_WAIT_MS);
-    if (status && run->fsm.rules.keep_output && run->is_released &&
-        run->output.tail[0])
+    if ((status ? rules->keep_output : rules->keep_all_output) &&
+        run->is_released && run->output.tail[0])
         send_output(run);
+    /* Nobody has asked for this output in the log or in a hook. */
+    if (!run->output.is_held || (status == 0 && !is_logged))
+        run->output.tail[0] = '\0';
 }
 
 /*
@@ -232,7 +238,8 @@ void report_end(struct run *run, int status)
         write_log(run, is_refused, status);
     if (has_failed)
         start_failure_hook(run, status);
-    if (run->output.pid && !finish_output(run) && is_silent)
+    if (run->output.pid && !finish_output(run) && is_silent &&
+        run->output.is_held)
         say_failure(run, " and printed nothing");
     else if (is_silent && needs_line(run, is_under_cron))
         say_failure(run, "");

@@ -40,3 +40,12 @@ bool is_output_outside_lock(void)
            (S_ISREG(out.st_mode) &&
             !(fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND));
 }
+
+bool is_output_one_stream(void)
+{
+    struct stat out;
+    struct stat err;
+
+    return !fstat(STDOUT_FILENO, &out) && !fstat(STDERR_FILENO, &err) &&
+           is_same_file(&out, &err) && !isatty(STDOUT_FILENO);
+}

@@ -19,4 +19,8 @@ bool is_output_mailed(void);
  */
 bool is_output_outside_lock(void);
 
+/* Whether standard output and error go to one place that is no terminal, so
+ * that the job's output can take a detour through one pipe. */
+bool is_output_one_stream(void);
+
 #endif

@@ -154,7 +154,7 @@ static int open_file(void)
 
 /* The main function of the collector, which must not allocate memory (see
  * process/clone_child.h). */
-static _Noreturn void collect(int pipe_fd, int lockrun_fd)
+static _Noreturn void collect(int pipe_fd, int lockrun_fd, bool is_held)
 {
     const int kept[] = {STDERR_FILENO, pipe_fd, lockrun_fd};
     struct pollfd ready[] = {{.fd = pipe_fd, .events = POLLIN},
@@ -169,7 +169,7 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     (void)setsid();
     prctl(PR_SET_NAME, "holdfast-output");
     descriptors_close_all_but(kept, 3);
-    collector.file = open_file();
+    collector.file = is_held ? open_file() : -1;
     while (!ready[1].revents) {
         if (poll(ready, 2, -1) > 0 && ready[0].revents &&
             !copy_piece(&collector))
@@ -184,6 +184,11 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     (void)send(lockrun_fd, collector.tail, collector.tail_size, MSG_NOSIGNAL);
     if (prints)
         print_kept(&collector);
+    if (!is_held) {
+        close(lockrun_fd);
+        while (copy_piece(&collector))
+            continue;
+    }
     /* Keep reading and discard the data, so that processes that were left
      * running do not die of SIGPIPE. */
     descriptors_close_all_but(&pipe_fd, 1);
@@ -192,7 +197,7 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     _exit(0);
 }
 
-int output_start(struct output *output, const struct say *say_)
+int output_start(struct output *output, bool is_held, const struct say *say_)
 {
     int ends[2] = {-1, -1};
     int pair[2] = {-1, -1};
@@ -202,15 +207,16 @@ int output_start(struct output *output, const struct say *say_)
         !socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
         pid = clone_child_fork();
     if (pid == 0)
-        collect(ends[0], pair[0]);
+        collect(ends[0], pair[0], is_held);
     if (pid > 0) {
         close(ends[0]);
         close(pair[0]);
-        *output = (struct output){.pid = pid, .fd = pair[1]};
+        *output =
+            (struct output){.pid = pid, .is_held = is_held, .fd = pair[1]};
         return ends[1];
     }
-    say(say_, "cannot hold back the output (%s), so it is printed",
-        strerror(errno));
+    say(say_, "cannot %s the output (%s), so it is printed",
+        is_held ? "hold back" : "keep", strerror(errno));
     for (int i = 0; i < 2; i++) {
         if (ends[i] >= 0)
             close(ends[i]);

@@ -5,7 +5,8 @@
  * output to a deleted temporary file. Because the collector is a separate
  * process, a slow disk or reader never delays a renewal, and the output is
  * printed even if lockrun is killed. Output that cannot be stored is printed
- * immediately.
+ * immediately. For "keep_output: all", the collector can also pass everything
+ * on, and only remember the end.
  */
 #ifndef LOCKRUN_OUTPUT_H
 #define LOCKRUN_OUTPUT_H
@@ -17,7 +18,8 @@
 #include "cmd/lockrun/messages/say.h"
 
 struct output {
-    pid_t pid; /* of the collector, or 0 if there is none */
+    pid_t pid;    /* of the collector, or 0 if there is none */
+    bool is_held; /* It holds the output back. */
     /* A socket that the collector closes when it has finished printing. The
      * caller closes our end. */
     int fd;
@@ -32,7 +34,7 @@ struct output {
  * to which the job should write, and which the caller closes. After an error,
  * prints a message and returns 0.
  */
-int output_start(struct output *output, const struct say *say);
+int output_start(struct output *output, bool is_held, const struct say *say);
 /* Tells the collector that the job has ended, and whether to print or discard
  * the output. Does not wait. */
 void output_decide(const struct output *output, bool prints);

@@ -216,8 +216,10 @@ static int start_job(struct run *run)
     if (shell_command_runs(run->options->command, "doas pkexec su sudo") &&
         geteuid() != 0)
         warn_of_other_user(run);
-    if (run->options->output == OUTPUT_ON_FAILURE)
-        spawn.output_fd = output_start(&run->output, &run->say);
+    if (run->options->output == OUTPUT_ON_FAILURE ||
+        (run->fsm.rules.keep_all_output && is_output_one_stream()))
+        spawn.output_fd = output_start(
+            &run->output, run->options->output == OUTPUT_ON_FAILURE, &run->say);
     if (spawn.output_fd)
         tree_exclude(&run->job.tree, run->output.pid);
     probes_insert(&run->probes, run->options, &spawn);

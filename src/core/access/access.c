@@ -211,14 +211,20 @@ static bool owns_session(struct hf_op *op)
     return false;
 }
 
+const struct hf_class *hf_core_find_class(const struct hf_core_classes *classes,
+                                          const char *name)
+{
+    for (size_t i = 0; i < classes->count; i++) {
+        if (strcmp(classes->list[i]->name, name) == 0)
+            return classes->list[i];
+    }
+    return NULL;
+}
+
 const struct hf_class *hf_access_find_class(const struct hf_core *core,
                                             const char *name)
 {
-    for (size_t i = 0; i < core->classes->count; i++) {
-        if (strcmp(core->classes->list[i]->name, name) == 0)
-            return core->classes->list[i];
-    }
-    return NULL;
+    return hf_core_find_class(core->classes, name);
 }
 
 const struct hf_class *hf_access_class(struct hf_op *op)
@@ -267,16 +273,6 @@ bool hf_access_may_use_a_class(const struct hf_op *op)
     return op->request->caller.sees_all;
 }
 
-static bool is_reserved_key(const struct hf_core_classes *classes,
-                            const char *key)
-{
-    for (size_t i = 0; i < classes->count; i++) {
-        if (hf_names_match(classes->list[i]->reserves, key))
-            return true;
-    }
-    return false;
-}
-
 bool hf_core_is_hidden(const struct hf_core_classes *classes, const char *key)
 {
     for (size_t i = 0; i < classes->count; i++) {
@@ -284,7 +280,20 @@ bool hf_core_is_hidden(const struct hf_core_classes *classes, const char *key)
             hf_names_match(classes->list[i]->reserves, key))
             return false;
     }
-    return is_reserved_key(classes, key);
+    return hf_access_reserver(classes, NULL, key) != NULL;
+}
+
+const struct hf_class *hf_access_reserver(const struct hf_core_classes *classes,
+                                          const struct hf_class *class,
+                                          const char *key)
+{
+    if (class && hf_names_match(class->reserves, key))
+        return NULL;
+    for (size_t i = 0; i < classes->count; i++) {
+        if (hf_names_match(classes->list[i]->reserves, key))
+            return classes->list[i];
+    }
+    return NULL;
 }
 
 /* Return the class that keeps `class` from locking the key, or NULL. */
@@ -292,13 +301,9 @@ static const struct hf_class *find_reserver(const struct hf_core *core,
                                             const struct hf_class *class,
                                             const char *key)
 {
-    if (!core->options.in_arbiter || hf_names_match(class->reserves, key))
-        return NULL;
-    for (size_t i = 0; i < core->classes->count; i++) {
-        if (hf_names_match(core->classes->list[i]->reserves, key))
-            return core->classes->list[i];
-    }
-    return NULL;
+    return core->options.in_arbiter
+               ? hf_access_reserver(core->classes, class, key)
+               : NULL;
 }
 
 bool hf_access_may_lock(const struct hf_op *op, const char *class_name,
@@ -373,6 +378,13 @@ bool hf_access_shows(const struct hf_op *op, const char *key)
             return true;
     }
     return !is_hidden;
+}
+
+bool hf_access_shows_job(const struct hf_op *op, const char *key)
+{
+    return (op->request->caller.is_reader &&
+            hf_job_index_find(&op->core->jobs, key)) ||
+           hf_access_shows(op, key);
 }
 
 bool hf_access_shows_rules(const struct hf_op *op)
@@ -723,7 +735,7 @@ bool hf_access_allows_forget(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const struct hf_request *request = op->request;
-    bool is_reserved = is_reserved_key(classes, request->key);
+    bool is_reserved = hf_access_reserver(classes, NULL, request->key);
 
     if (!hf_access_has_valid_key(op))
         return false;

@@ -13,6 +13,7 @@
 #include "api/request.h"
 
 struct hf_core;
+struct hf_core_classes;
 struct hf_op;
 
 /*
@@ -103,6 +104,12 @@ bool hf_access_may_use_a_class(const struct hf_op *op);
 bool hf_access_may_lock(const struct hf_op *op, const char *class_name,
                         const char *key);
 
+/* Return the first class that reserves `key`, or NULL. If `class` is not NULL
+ * and reserves it too, the result is NULL. */
+const struct hf_class *hf_access_reserver(const struct hf_core_classes *classes,
+                                          const struct hf_class *class,
+                                          const char *key);
+
 /* Return the class with this name, or NULL. */
 const struct hf_class *hf_access_find_class(const struct hf_core *core,
                                             const char *name);
@@ -142,6 +149,10 @@ bool hf_access_still_allows(struct hf_op *op);
  * return whether it may learn about every key.
  */
 bool hf_access_shows(const struct hf_op *op, const char *key);
+
+/* Return whether the client may learn the state and the runs of `key`. Readers
+ * may for each job, but not what its runs have printed or noted. */
+bool hf_access_shows_job(const struct hf_op *op, const char *key);
 
 /*
  * Return whether the client may see all rules of all classes. It needs that

@@ -246,7 +246,8 @@ static size_t size_of_crontab(const struct hf_cron_list *list)
 
     for (size_t i = 0; i < list->job_count; i++)
         size += sizeof(struct hf_crontab_entry) + strlen(list->jobs[i].key) +
-                strlen(list->jobs[i].schedule) + 2;
+                strlen(list->jobs[i].class_name) +
+                strlen(list->jobs[i].schedule) + 3;
     return size;
 }
 
@@ -279,6 +280,7 @@ static bool add_lines(struct hf_cron_index *index, struct hf_crontab *crontab,
                          ? zones++
                          : &crontab->zone;
         line->key = hf_pack_text(&room, job->key);
+        line->class_name = hf_pack_text(&room, job->class_name);
         line->schedule = hf_pack_text(&room, job->schedule);
         if (!link_line(index, line, false))
             return false;

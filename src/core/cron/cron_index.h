@@ -36,6 +36,7 @@ struct hf_crontab_entry {
     struct hf_crontab_entry *next_twin;
     const struct hf_crontab *list;
     const char *key;
+    const char *class_name;
     const char *schedule;
     const struct hf_zone *zone; /* of the schedule; periods have the list's */
     uint64_t digest;            /* see hf_cron_job_digest */

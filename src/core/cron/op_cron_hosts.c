@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* CRON_HOSTS: describe a page of the hosts that have sent lists of jobs. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/array.h"
+#include "base/words.h"
 #include "core/op.h"
 
 /* So many hosts always fit into an arbiter's answer. */
@@ -16,6 +18,19 @@ static void start(struct hf_op *op)
         hf_txn_begin(&op->txn);
         (void)hf_txn_get(&op->txn, HF_THEN, HF_STORE_EPOCH_KEY);
         hf_op_send(op, &op->txn.send);
+    }
+}
+
+static void add_classes(const struct hf_crontab *list, struct hf_cron_host *to)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const char *name = list->lines[i].class_name;
+        size_t size = strlen(to->classes);
+
+        if (hf_word_index(to->classes, " ", name) < 0 &&
+            size + 1 + strlen(name) < sizeof(to->classes))
+            snprintf(to->classes + size, sizeof(to->classes) - size, "%s%s",
+                     size ? " " : "", name);
     }
 }
 
@@ -34,11 +49,14 @@ static void list_when_current(struct hf_op *op)
     at = hf_cron_index_seek(index, path);
     while (at < index->count && out->count < PAGE) {
         struct hf_cron_host host;
+        size_t first = at;
 
         hf_cron_index_take_host(index, &at, &host);
         if (in->only_troubled && !host.is_silent && !host.problem[0] &&
             !(in->with_unwatched && host.unwatched))
             continue;
+        for (size_t i = first; op->request->caller.sees_all && i < at; i++)
+            add_classes(index->crontabs[i], &host);
         if (!HF_ARRAY_RESERVE(out->items, out->count, capacity)) {
             hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
             return;

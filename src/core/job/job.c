@@ -128,10 +128,16 @@ static void count_failure(struct hf_job *job, int64_t started_ms)
     job->recovery = (struct hf_recovery){.at_ms = 0};
 }
 
+void hf_job_drop_output(struct hf_job *job)
+{
+    job->output[0] = job->success_output[0] = '\0';
+    job->output_ms = 0;
+}
+
 void hf_job_set_lost(struct hf_job *job, const struct hf_job_start *start)
 {
     job->last = (struct hf_hold_info){.who = hf_holder_of_start(start)};
-    job->output[0] = '\0';
+    hf_job_drop_output(job);
     count_failure(job, start->run.started_ms);
 }
 
@@ -155,7 +161,8 @@ void hf_job_retire(struct hf_job *job, bool is_running, int64_t now_ms)
 {
     if (!is_running)
         hf_job_lose_run(job);
-    job->expected_by[0] = job->output[0] = '\0';
+    hf_job_drop_output(job);
+    job->expected_by[0] = '\0';
     job->failures = 0;
     job->listed_ms = 0;
     job->is_removed = job->have_hosts_left = job->was_overdue = false;
@@ -266,7 +273,10 @@ static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
     if (run->who.run.period_ms)
         job->last.who.run.started_ms = 0;
     job->was_overdue = false;
-    job->output[0] = '\0';
+    job->success_output[0] = '\0';
+    if (!has_succeeded(&run->result) || !job->output_ms ||
+        job->output_ms + HF_JOB_KEPT_MS < now_ms)
+        hf_job_drop_output(job);
     job->has_new_outcome = true;
     if (job->due.is_forgotten && run->who.since_wall_ms > job->due.since_ms)
         job->due = (struct hf_due){0};

@@ -77,6 +77,12 @@ struct hf_job {
 
     /* The end of what `last` has printed, if it failed; see op_output.c. */
     char output[HF_OUTPUT_SIZE];
+    /* With "keep_output: all", that text outlasts the successes of the next
+     * HF_JOB_KEPT_MS. This is then the start of its run, and otherwise 0. */
+    int64_t output_ms;
+    /* The end of what `last` has printed, if it succeeded. It is shorter, so
+     * that both texts fit into the record. */
+    char success_output[HF_OUTPUT_SIZE / 2];
 };
 
 /* Return whether the lock of `who` is a run whose grant is recorded. Shared
@@ -119,6 +125,9 @@ bool hf_job_is_other(const struct hf_job_start *earlier,
 
 /* Return what a job's record keeps of the start of the run of `who`. */
 struct hf_job_start hf_job_start_of(const struct hf_holder *who);
+
+/* Remove all kept output from the record. */
+void hf_job_drop_output(struct hf_job *job);
 
 /* Make the run that began with `start` the last one, and count it as lost. */
 void hf_job_set_lost(struct hf_job *job, const struct hf_job_start *start);

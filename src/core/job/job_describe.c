@@ -197,6 +197,20 @@ static void set_name(struct hf_job_info *to,
              hf_host_name(owner, claimed));
 }
 
+/* A user may have another uid on each host. */
+static void set_user(struct hf_job_info *to,
+                     const struct hf_crontab_entry *lines)
+{
+    uint32_t uid = to->running.run.started_ms && !to->failures
+                       ? to->running.uid
+                       : to->last.who.uid;
+
+    while (lines->next && lines->list->record.list.uid != uid)
+        lines = lines->next;
+    memcpy(to->listed_user, lines->list->record.list.user, HF_USER_SIZE);
+    to->listed_uid = lines->list->record.list.uid;
+}
+
 void hf_job_describe(const struct hf_job *job,
                      const struct hf_job_situation *situation,
                      struct hf_job_info *to)
@@ -240,6 +254,10 @@ void hf_job_describe(const struct hf_job *job,
     for (const struct hf_crontab_entry *one = situation->lines; one;
          one = one->next)
         to->listing_hosts += !hf_cron_line_is_silent(one);
+    snprintf(to->owning_class, sizeof(to->owning_class), "%s",
+             status.line ? status.line->class_name : job->last.who.class_name);
+    if (situation->lines)
+        set_user(to, situation->lines);
     set_name(to, status.line);
     explain_state(to, job, situation, &status);
     to->due.is_overdue = status.is_overdue;

@@ -124,7 +124,7 @@ static struct hf_job_entry *new_entry(struct hf_job *job, struct hf_bytes text)
     const struct hf_job_start *unfinished = &job->unfinished;
     char hosts[2 * (HF_HOST_SIZE + HF_IDENTITY_SIZE) + 1];
     char programs[2 * HF_PROGRAM_SIZE + 1];
-    bool has_output = job->output[0];
+    bool has_output = job->output[0] || job->success_output[0];
     struct hf_job_facts facts = hf_job_facts_of(job);
     struct hf_value record = {.text = NULL};
     struct hf_job_entry *entry;
@@ -134,7 +134,7 @@ static struct hf_job_entry *new_entry(struct hf_job *job, struct hf_bytes text)
     snprintf(programs, sizeof(programs), "%s\n%s\n", last->program,
              unfinished->program);
     if (!text.size || has_output || facts.is_damaged) {
-        job->output[0] = '\0';
+        hf_job_drop_output(job);
         if (hf_job_encode(job, &record))
             return NULL;
         text = hf_bytes_of(record.text);
@@ -745,4 +745,18 @@ bool hf_job_index_require(struct hf_op *op, const struct hf_index_wait *wait)
     else
         hf_op_wake_at(op, hf_time_add(core->now, WAIT_PAUSE));
     return false;
+}
+
+const char *hf_core_next_watched_job(const struct hf_core *core, size_t *at,
+                                     struct hf_job_times *times)
+{
+    while (*at < core->jobs.count) {
+        const struct hf_job_entry *entry = core->jobs.entries[(*at)++];
+
+        if (entry->facts.listed_ms || entry->facts.due.every_ms) {
+            *times = entry->facts.times;
+            return entry->key;
+        }
+    }
+    return NULL;
 }

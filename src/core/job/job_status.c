@@ -57,6 +57,11 @@ struct hf_job_facts hf_job_facts_of(const struct hf_job *job)
             job->healthy_ms ? HF_WARN_OFF : job->unfinished.run.warn_after_ms,
         .failing_since_ms = job->failures ? job->failing_since_ms
                                           : job->unfinished.run.started_ms,
+        .times = {.started_ms = MAX(job->unfinished.run.started_ms,
+                                    job->last.who.since_wall_ms),
+                  .success_ms = job->run_times.success_ms,
+                  .ran_ms = job->last.result.ran_ms,
+                  .usual_ms = hf_run_times_usual_ms(&job->run_times)},
         .healthy_ms = job->healthy_ms,
         .listed_ms = job->listed_ms,
         .is_removed = job->is_removed,

@@ -28,6 +28,7 @@ struct hf_job_facts {
     /* The start of the first of the runs that have failed in a row, or else of
      * the unfinished run. It is 0 if that is not known. */
     int64_t failing_since_ms;
+    struct hf_job_times times;
     /* These five are as in struct hf_job. */
     int64_t success_started_ms;
     int64_t healthy_ms;

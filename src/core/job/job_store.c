@@ -83,6 +83,8 @@ static const struct hf_field fields[] = {
     FIELD("hosts_left", have_hosts_left, BOOL),
     FIELD("overdue", was_overdue, BOOL),
     FIELD("output", output, TEXT),
+    FIELD("output_ms", output_ms, I64),
+    FIELD("success_output", success_output, TEXT),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -96,7 +98,7 @@ static bool is_valid(const struct hf_job *job)
                     job->counted.run.started_ms | job->counted.run.period_ms |
                     job->due.every_ms | job->due.since_ms | job->due.ok_ms |
                     job->granted_ms | job->last_started_ms |
-                    job->misses.last_ms;
+                    job->misses.last_ms | job->output_ms;
 
     for (size_t i = 0; i < 3; i++)
         times |= job->run_times.recent_ms[i] | job->run_times.longest_ms[i];
@@ -241,7 +243,7 @@ enum hf_err hf_job_put(struct hf_op *op, const char *path, struct hf_job *job)
     job->written_ms = op->core->wall.ns / 1000000;
     if (hf_job_encode(job, value)) {
         /* A record always fits without the output, which must stop no run. */
-        job->output[0] = '\0';
+        hf_job_drop_output(job);
         if (hf_job_encode(job, value))
             return HF_ERR_NOMEM;
     }

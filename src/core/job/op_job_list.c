@@ -49,7 +49,8 @@ static void start(struct hf_op *op)
                    hf_job_all_states);
         return;
     }
-    if ((op->request->exact_key && !hf_access_allows_read(op)) ||
+    if ((op->request->exact_key && !op->request->caller.is_reader &&
+         !hf_access_allows_read(op)) ||
         !hf_seal_require_known(op))
         return;
     op->request->out.jobs.is_sealed =
@@ -81,11 +82,32 @@ static bool matches(const struct hf_op *op, const struct hf_job_entry *entry)
         return false;
     if (in->host[0] && !is_of_host(entry, in->host))
         return false;
-    if (in->search[0] && !strcasestr(entry->key, in->search) &&
-        !strcasestr(entry->hosts, in->search) &&
-        !strcasestr(entry->programs, in->search))
-        return false;
-    return hf_access_shows(op, entry->key);
+    return !in->search[0] || strcasestr(entry->key, in->search) ||
+           strcasestr(entry->hosts, in->search) ||
+           strcasestr(entry->programs, in->search);
+}
+
+/* With a filter, the count would let a client guess a key letter by letter. */
+static bool counts_hidden_problems(const struct hf_request *request)
+{
+    const struct hf_job_query *in = &request->in.jobs;
+
+    return !request->key[0] && !in->search[0] && !in->host[0] && !in->after[0];
+}
+
+static void describe_access(const struct hf_op *op, struct hf_job_info *info)
+{
+    const char *key = info->last.key;
+    const struct hf_class *reserver =
+        hf_access_reserver(op->core->classes, NULL, key);
+
+    info->is_hidden = reserver && hf_core_is_hidden(op->core->classes, key);
+    if (reserver && !info->owning_class[0])
+        memcpy(info->owning_class, reserver->name, sizeof(info->owning_class));
+    if (reserver && !hf_access_shows(op, key)) {
+        info->has_output = false;
+        info->last.who.note[0] = '\0';
+    }
 }
 
 /* Add a job to the answer. Returns false if out of memory. */
@@ -103,8 +125,8 @@ static bool add_job(struct hf_op *op, const struct hf_job_entry *entry,
     info = &out->items[out->count++];
     hf_job_describe(&job, situation, info);
     info->has_output = entry->has_output && info->state == HF_JOB_FAILED;
-    info->is_hidden =
-        options->in_arbiter && hf_core_is_hidden(op->core->classes, entry->key);
+    if (options->in_arbiter)
+        describe_access(op, info);
     if (options->map)
         memcpy(info->cluster, options->map->name, sizeof(info->cluster));
     return true;
@@ -153,14 +175,20 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
     struct hf_jobs_out *out = &op->request->out.jobs;
     struct hf_job_situation situation;
     struct hf_job_status status;
+    bool is_shown = hf_access_shows_job(op, entry->key);
 
-    if (strcmp(entry->key, in->after) == 0 || !matches(op, entry)) {
+    if (strcmp(entry->key, in->after) == 0 || !matches(op, entry) ||
+        (!is_shown && !counts_hidden_problems(op->request))) {
         (*cost)++;
         return true;
     }
     situation = situation_of(op, entry);
     status = hf_job_status_of(&situation);
     *cost += status.cost;
+    if (!is_shown) {
+        out->hidden_problems += hf_job_is_problem(status.state);
+        return true;
+    }
     if (status.is_overdue && !entry->facts.was_overdue &&
         !entry->is_newly_overdue) {
         entry->is_newly_overdue = true;

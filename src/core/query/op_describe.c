@@ -32,8 +32,8 @@ static void describe_start(struct hf_op *op)
 
 /*
  * Mask the fields that name people or lock keys. If the class has an `allow`
- * list, only root and the clients in `allow` or `operators` may see these
- * fields.
+ * list, only root, readers and the clients in `allow` or `operators` may see
+ * these fields.
  */
 static void hide_names(struct hf_class *class)
 {
@@ -60,7 +60,8 @@ static void list_start(struct hf_op *op)
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
         struct hf_risk_out *out = &request->out.risks;
-        bool is_shown = hf_access_shows_class(op, class);
+        bool is_shown =
+            request->caller.is_reader || hf_access_shows_class(op, class);
 
         out->more |= !is_shown;
         if (request->kind == HF_REQUEST_RISK &&
@@ -74,8 +75,9 @@ static void list_start(struct hf_op *op)
 }
 
 /*
- * An arbiter handles POLICY_APPLY, REVOKE, COPIER and NOTIFIER itself
- * (arbiter/policy/policy.c). They reach the core only if there is no arbiter.
+ * An arbiter handles POLICY_APPLY, POLICY_CHECK, REVOKE, COPIER and NOTIFIER
+ * itself (arbiter/policy/requests.c). They reach the core only if there is no
+ * arbiter.
  */
 static void arbiter_only_start(struct hf_op *op)
 {

@@ -17,6 +17,17 @@ static bool shows_row(const struct hf_op *op, const struct hf_audit_row *row)
     return hf_access_shows(op, row->key);
 }
 
+/* Returns false if the client may not see the run. A reader gets those of a
+ * hidden job without the texts that people have written. */
+static bool censor_run(const struct hf_op *op, struct hf_run *run)
+{
+    if (hf_access_shows(op, run->key))
+        return true;
+    run->who.note[0] = '\0';
+    memset(&run->force, 0, sizeof(run->force));
+    return hf_access_shows_job(op, run->key);
+}
+
 static void remove_hidden(const struct hf_op *op, struct hf_trail_out *out)
 {
     size_t rows = 0;
@@ -27,10 +38,10 @@ static void remove_hidden(const struct hf_op *op, struct hf_trail_out *out)
         if (shows_row(op, &out->rows[i]))
             memmove(&out->rows[rows++], &out->rows[i], sizeof(*out->rows));
     for (size_t i = 0; i < out->run_count; i++)
-        if (hf_access_shows(op, out->runs[i].key))
+        if (censor_run(op, &out->runs[i]))
             memmove(&out->runs[runs++], &out->runs[i], sizeof(*out->runs));
     for (size_t i = 0; i < out->job_count; i++)
-        if (hf_access_shows(op, out->jobs[i].key))
+        if (hf_access_shows_job(op, out->jobs[i].key))
             memmove(&out->jobs[jobs++], &out->jobs[i], sizeof(*out->jobs));
     out->row_count = rows;
     out->run_count = runs;
@@ -49,7 +60,8 @@ static void trail_start(struct hf_op *op)
      * Otherwise the answer's flag `more` (further pages exist) would show
      * whether any hidden key has that prefix, and a client could guess a hidden
      * key letter by letter. */
-    if (!hf_access_allows_read(op))
+    if (!(request->exact_key && hf_access_shows_job(op, request->key)) &&
+        !hf_access_allows_read(op))
         return;
     remove_hidden(op, &request->out.trail);
     request->out.trail.hides =

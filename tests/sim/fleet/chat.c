@@ -51,20 +51,28 @@ void __wrap_message_add(struct message *message,
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
-enum hf_err deliver_to_command(const char *command, const char *text,
-                               struct hf_error *error)
+enum hf_err delivery_start(struct delivery *delivery, struct destination to,
+                           const char *text, struct hf_error *error)
 {
-    (void)command;
+    (void)to;
     (void)text;
     (void)error;
+    delivery->pid = 1;
     return HF_ERR_OK;
 }
 
-enum hf_err deliver_to_webhook(const char *url, const char *text,
-                               bool *is_unreachable, struct hf_error *error)
+bool delivery_finish(struct delivery *delivery, int wait_ms,
+                     struct receipt *receipt)
 {
-    *is_unreachable = false;
-    return deliver_to_command(url, text, error);
+    (void)wait_ms;
+    *receipt = (struct receipt){.retry_after_s = 0};
+    delivery_abort(delivery);
+    return true;
+}
+
+void delivery_abort(struct delivery *delivery)
+{
+    delivery->pid = 0;
 }
 
 const struct chat_item *chat_last_item(void)

@@ -55,21 +55,26 @@ static bool may_fail(int64_t from, int64_t until)
             interval_meets(cron_plan.restarts[0], from - RECOVERY, until));
 }
 
-/* Whether one arbiter has had a working store for all of an ABSENCE in this
- * time. */
-static bool must_notice_absence(int64_t from, int64_t until)
+/* Return when one arbiter has first had a working store for all of an ABSENCE
+ * since `from`, or NEVER if that is still to come. */
+static int64_t absence_noticed_by(int64_t from)
 {
     const int64_t length = ABSENCE + REVIEW + CRON_MARGIN;
 
-    for (int64_t at = from; at <= until - length; at += CRON_MARGIN) {
+    for (int64_t at = from; at <= world.now - length; at += CRON_MARGIN) {
         for (size_t i = 0; i < fleet.plan.server_count; i++) {
             if (!may_fail(at, at + length) &&
                 !interval_meets(cron_plan.restarts[i], at - RECOVERY,
                                 at + length))
-                return true;
+                return at + length;
         }
     }
-    return false;
+    return NEVER;
+}
+
+static bool must_notice_absence(int64_t from, int64_t until)
+{
+    return absence_noticed_by(from) <= until;
 }
 
 /* The arbiters do not count a shorter time without service as an outage. */
@@ -308,12 +313,11 @@ static int64_t unlisted_at(const struct cron_line *line, int64_t margin)
         int64_t synced_at = first_sync(host, line->removed_at, margin);
 
         if (synced_at == NEVER && cron_plan.hosts[host].leaves &&
-            world.now >= cron_plan.hosts[host].pause.from)
-            synced_at =
-                last_sync(host, world.now, -margin) +
-                (margin == SURELY && !cron_have_hosts_left(line, world.now)
-                     ? ABSENCE + REVIEW
-                     : 0);
+            world.now >= cron_plan.hosts[host].pause.from) {
+            synced_at = last_sync(host, world.now, -margin);
+            if (margin == SURELY && !cron_have_hosts_left(line, world.now))
+                synced_at = absence_noticed_by(synced_at);
+        }
         at = MAX(at, synced_at);
     }
     return at;

@@ -6,8 +6,8 @@ FLEET_OBJS = $(call objects,tests/sim/etcd/*.c tests/sim/fleet/*.c)
 # The objects of the real `lockctl jobs` and `notify`. tools.c and chat.c replace the rest.
 FLEET_TOOLS = $(addprefix obj/cmd/lockctl/,print/hold.o jobs/jobs.o \
 	read/history.o read/job_name.o read/jobs.o read/map.o read/refused.o \
-	notify/election.o notify/job_findings.o notify/log.o notify/message.o \
-	notify/notifier.o notify/poller.o notify/tracker.o)
+	notify/channel.o notify/election.o notify/job_findings.o notify/log.o notify/message.o \
+	notify/notifier.o notify/poller.o notify/summary.o notify/tracker.o)
 FLEET_LIBS = $(FLEET_TOOLS) obj/libhf_fsm.a \
 	obj/libhf_node.a src/audit/libhf_audit.a $(HF_LOCAL_LIBS) \
 	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) \

@@ -108,6 +108,7 @@ static enum hf_err verify_login(struct arbiter_platform *platform,
 }
 
 static enum hf_err read_policy_files(struct arbiter_platform *platform,
+                                     const struct hf_policy_in *sent,
                                      struct policy_document *to,
                                      struct hf_error *error)
 {
@@ -120,6 +121,7 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
     const struct hf_class *list[CLASS_KINDS];
     size_t count = 0;
 
+    (void)sent;
     (void)error;
     memcpy(members, people, sizeof(people));
     for (size_t i = 0; i < CLASS_KINDS; i++) {
