@@ -36,8 +36,7 @@ set_class() { declared "$2" >"classes/$1.yaml" && lockctl policy apply; }
         sed "s,/run/holdfast-arbiter,$D," >holdfast.yaml
     install -m 644 /dev/null arbiter.yaml
     recipe docs/cron.md 'notify --test' |
-        sed "s,/etc/holdfast,$D,; s,grp holdfast-arbiter,grp $(id -g),
-            s,https://[^']*,http://127.0.0.1:$port/new," >steps
+        sed "s,https://[^']*,http://127.0.0.1:$port/new," >steps
     sh -e steps
     told 'this is a test'
 }

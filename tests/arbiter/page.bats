@@ -3,6 +3,7 @@
 # Tests the arbiter's web page in a real browser.
 load arbiter
 load force
+load hosts
 
 setup() {
     arbiter_setup
@@ -48,7 +49,7 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     within 30 eval 'ask GET /metrics | grep key=.pay/secret'
     lockctl jobs # waits until the trail has the runs
     browse '#key=m/failed'
-    shows '>1 failed, 2 overdue</h1>'
+    shows '>1 failed, 2 overdue, 1 hidden problem</h1>'
     [ "$(job_rows)" = 'm/failed shop/prod/migrate z/removed a/fine' ]
     shows 'its last run failed (exit 1)'
     shows '<pre>&lt;em&gt;disk\x1b full</pre>'
@@ -58,7 +59,8 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     grep -E '<div class="lane"><i class="good"[^>]*left: 0%' "$D/dom"
     shows 'alice asks to force shop/prod/migrate free'
     shows 'cold/ is frozen until'
-    shows 'A job with a hidden key has a problem'
+    shows 'The jobs of teams are hidden here'
+    grep -E '<div class="chart"[^>]*><i class="good"[^>]*></i><i class="bad"' "$D/dom"
     lacks "$D/dom" 'secret|<[bus]>[ahw]|<em>'
     shows '&lt;b&gt;ask&lt;/b&gt;'
 }
@@ -118,9 +120,15 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
 @test "a colleague reads the page through examples/nginx.conf, and only with a password" {
     PATH=$PATH:/usr/sbin
     command -v nginx >/dev/null || skip 'no nginx'
-    http_start
-    ask POST /v1/not-started/t/backup '{"status":127,"host":"db1"}'
-    ask POST /v1/not-started/t/other '{"status":127,"host":"db2"}'
+    declared '{reserves: [t/*], allow: [unix:'$UID'], keep_output: all}' >"$D/classes/team.yaml"
+    hosts_start page
+    mkdir "$D/policy" && cp -r "$D/classes" "$D/policy/classes.d"
+    echo 'readers: [cert:page]' >"$D/policy/settings.yaml"
+    lockctl policy apply "$D/policy"
+    cp "$D/page.pem" "$D/holdfast-reader.pem"
+    run lockrun --class=team --key=t/pay -c 'echo salary; false'
+    ask POST /v1/not-started/t/backup '{"class":"team","status":127,"host":"db1"}'
+    ask POST /v1/not-started/t/other '{"class":"team","status":127,"host":"db2"}'
     front=$(free_port)
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
         -keyout "$D/holdfast.key" -out "$D/holdfast.crt" 2>/dev/null
@@ -128,7 +136,7 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     {
         echo "daemon off; master_process off; pid $D/nginx.pid; events {} http { access_log off;"
         printf "%s_temp_path $D/temp;\n" client_body proxy fastcgi uwsgi scgi
-        sed "s,/etc/nginx,$D,; s/:7421/:$port/; s/listen 443/listen 127.0.0.1:$front/" "$HF_SRC/examples/nginx.conf"
+        sed "s,/etc/nginx,$D,; s/s1:7420/localhost:$port/; s/listen 443/listen 127.0.0.1:$front/" "$HF_SRC/examples/nginx.conf"
         echo '}'
     } >"$D/nginx.conf"
     nginx -e stderr -c "$D/nginx.conf" 3>&- &
@@ -140,6 +148,10 @@ job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*
     status_is 403 /v1/expected/t/backup -u reader:word -X DELETE
     SITE=https://reader:word@localhost:$front browse '#host=db1'
     [ "$(job_rows)" = t/backup ]
+    SITE=https://reader:word@localhost:$front browse '#key=t/pay'
+    shows '>3 failed</h1>'
+    shows 'The last run took up to'
+    lacks "$D/dom" salary
 }
 
 half_gone() {

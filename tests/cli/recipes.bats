@@ -37,14 +37,13 @@ two_persons() {
     arbiter_pid=$(arbiter --config=etc/holdfast/arbiter.yaml --listen="$HOLDFAST_STORE" \
         --classes=classes >arbiter/log 2>&1 3>&- & echo $!)
     within 30 grep -qs ready arbiter/log
-    ln -s "$D/classes" etc/holdfast/classes.d
     alice='setpriv --reuid daemon --regid daemon --clear-groups'
     bob='setpriv --reuid bin --regid bin --clear-groups'
 }
 name_persons() {
-    recipe docs/operations.md 'persons:' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/' |
-        mails 0 '*batch*'
-    lockctl class lint --classes=classes
+    recipe docs/operations.md 'persons:' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/
+        s,arbiter export,& --config=etc/holdfast/arbiter.yaml,' | mails 0 '*batch*'
+    lockctl class lint --classes=policy/classes.d
 }
 
 @test "every recipe of the manuals and of the guide is taken from the text by some test" {

@@ -175,7 +175,9 @@ becomes_healthy() {
 # Names a reader, as the guide's section Monitor does, if doctor asks for one.
 has_audience() {
     on s1 '[[ $(lockctl doctor) != *"neither a chat nor a reader"* ]] || {
-        echo "readers: [cert:prometheus]" >>/etc/holdfast/arbiter.yaml; lockctl policy apply; }'
+        echo "readers: [cert:prometheus]" >>/etc/holdfast/arbiter.yaml
+        if [ -d policy ]; then tail -n 1 /etc/holdfast/arbiter.yaml >>policy/settings.yaml; fi
+        lockctl policy apply $(ls -d policy 2>/dev/null); }'
 }
 is_healthy() { on web1 'all-checks lockctl doctor --json' >"$D/doctor"; }
 
@@ -205,6 +207,13 @@ runs_of() { for name in "${!ip[@]}"; do on "$name" "cat $1.ran 2>/dev/null || :"
 # Succeeds if no cron has a child. Cron keeps a child for each job until the job's mail is
 # sent.
 is_cron_idle() { for name in "${!ip[@]}"; do on "$name" '[ "$(pgrep -cx cron)" = 1 ]' || return; done; }
+
+# Names alice and bob as operators, like docs/operations.md, but in the own files of s1.
+name_operators_in_own_files() {
+    recipe docs/operations.md 'persons:' | sed 's,^.*arbiter export.*,mkdir -p /etc/holdfast/classes.d,
+        s,policy/settings,/etc/holdfast/arbiter,; s,policy/classes,/etc/holdfast/classes,
+        s,apply policy,apply,' | on s1 'sh -e'
+}
 
 # force_by_guide MACHINE KEY: alice asks for a force-release of KEY, and bob approves it, as
 # docs/operations.md says.

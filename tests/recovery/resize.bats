@@ -38,7 +38,7 @@ has_run_after() { [ "$(minutes_of_job | tail -n 1)" -gt "$1" ]; } 2>/dev/null
 @test "three servers have a policy, a service, a cron line, and a host that is off" {
     for name in s1 s2 s3 s4 s5 n1; do on $name 'dpkg -i packages/*.deb'; done
     guide 'Set up'
-    recipe docs/operations.md 'persons:' | on s1 'sh -e'
+    name_operators_in_own_files
     on s1 'cat >>/etc/holdfast/arbiter.yaml' <<'END'
 readers: [cert:prometheus]
 proxies: [cert:envoy, "spiffe://example.org/envoy"]

@@ -15,3 +15,9 @@ holdfast_replace: false
 holdfast_ephemeral: false
 # Whether to enroll a host on which a --key has run that all hosts will then share.
 holdfast_share_keys: false
+# The folder of the policy on the machine that runs Ansible, or "" to leave the policy alone.
+holdfast_policy_folder: ""
+# The value of the setting notify, or "" to keep the present webhooks. It is a secret.
+holdfast_webhooks: ""
+# Whether to apply the policy even if listed lines would stop.
+holdfast_policy_force: false
