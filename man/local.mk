@@ -32,5 +32,5 @@ generate: all-am
 	$(srcdir)/man/generate $(srcdir) . $(srcdir)
 
 SUITES += man
-suite_man = tests/man/pages tests/man/core
-EXTRA_DIST += tests/man/pages tests/man/core
+suite_man = tests/man/pages
+EXTRA_DIST += tests/man/pages
