@@ -17,8 +17,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An event is one line of history.jsonl; docs/gate.md lists the kinds. Times are
-// microseconds of CLOCK_BOOTTIME, which no fault changes for the gate or a client.
+// An event is one line of history.jsonl. Times are microseconds of CLOCK_BOOTTIME, which no
+// fault changes for the gate or a client. What is one of these kinds:
+//
+//   - acquire, renew, release, write: a client's call, with its start, its end, its answer (or
+//     "unknown"), and the client's deadline after the call.
+//   - read, increment: a job has read a counter, or writes it back.
+//   - counter: the contents of a counter at the end of the history.
+//   - stop, lost: a client has stopped relying on its hold, or has lost its lease.
+//   - runs, exit: a job is still alive, or its lockrun has ended.
+//   - granted, handed-over, ended: a hold was created, overwritten or deleted in etcd. The gate
+//     reads these events from etcd itself, not from an arbiter.
+//   - missed: etcd was rebuilt, so the record of its changes has a gap.
+//   - written: PostgreSQL has accepted a write; these events are in PostgreSQL's order.
+//   - outage: a period in which no client could renew, which may excuse a lost lock.
+//   - stuck: the key of a dead client did not become free.
+//   - note, fault, figure, violation, end: what the gate itself did, measured and found.
 type event struct {
 	At   int64  `json:"at"`
 	From int64  `json:"from,omitempty"` // when a call or a fault began
