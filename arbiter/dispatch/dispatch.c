@@ -129,7 +129,7 @@ static enum hf_err check_host_epoch(const struct pending_request *pending,
                         "this host has seen epoch %u, but the arbiter serves "
                         "%u. Unless a restore has replaced its cluster, run "
                         "lockctl epoch advance --above=%u there; see \"A host "
-                        "has seen a higher epoch\" in operations.md",
+                        "has seen a higher epoch\" in disasters.md",
                         seen, (unsigned)report->epoch, seen);
 }
 

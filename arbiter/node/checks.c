@@ -9,7 +9,7 @@
 #include "base/duration.h"
 #include "base/words.h"
 
-#define SEE_LOST_SERVERS "see \"The lost servers come back\" in operations.md"
+#define SEE_LOST_SERVERS "see \"The lost servers come back\" in disasters.md"
 
 enum {
     SPLIT_BRAIN_SHOWN_MS = 24 * 60 * 60 * 1000,
@@ -51,13 +51,13 @@ static void report_seal(const struct shard *shard, struct hf_time now,
             "if lockctl cluster restore is running, wait: it opens the store "
             "when those leases and longest_ttl of clusters.yaml (10m after "
             "arbiter join) are over, and prints the time left. Otherwise etcd "
-            "has lost data: see \"Restore\" in operations.md",
+            "has lost data: see \"Restore\" in disasters.md",
             "%s; noticed %s ago, and the known leases end in %s", why,
             print_duration(report->checks.sealed_at, now).text,
             print_duration(now, *shard_traits(shard)->lost_leases_end).text);
     else if (!report->epoch)
         hf_health_add(health, HF_CHECK_SEAL, cluster, HF_CHECK_CRITICAL,
-                      "see \"Restore\" or \"Set up\" in operations.md", "%s",
+                      "see disasters.md, or \"Set up\" in operations.md", "%s",
                       why);
     else
         hf_health_add(health, HF_CHECK_SEAL, cluster, HF_CHECK_CRITICAL,
@@ -81,7 +81,7 @@ static void check_store(const struct arbiter_node *node,
             health, HF_CHECK_MAJORITY, cluster, HF_CHECK_CRITICAL,
             "start holdfast-etcd on the servers, and check the network between "
             "them. If half or more have lost their data, you need lockctl "
-            "cluster restore: see \"Restore\" in operations.md",
+            "cluster restore: see \"Restore\" in disasters.md",
             "%s", why.text);
         return;
     }
@@ -197,7 +197,7 @@ static void check_redundancy(const struct shard *shard,
         shard_traits(shard)->checks->members < 3)
         hf_health_add(
             health, HF_CHECK_REDUNDANCY, shard->config.name, HF_CHECK_WARNING,
-            "add servers; see \"Serve from the survivor\" in operations.md",
+            "add servers; see \"Serve from the survivor\" in disasters.md",
             "since a restore, one more failure stops all jobs");
     else
         hf_health_add_off(health, HF_CHECK_REDUNDANCY, shard->config.name);

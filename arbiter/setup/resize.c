@@ -55,7 +55,7 @@ static enum hf_err connect_etcd(struct resize *resize, struct hf_error *error)
         members_list(members, error))
         return hf_error_wrap(
             error, "no majority of the servers answers, so nothing was "
-                   "changed; start them, or see \"Restore\" in operations.md");
+                   "changed; start them, or see \"Restore\" in disasters.md");
     return HF_ERR_OK;
 }
 

@@ -85,14 +85,15 @@ power_off() {
     rm "$D/$1.pid" "$D/$1.nspawn"
 }
 
-# guide HEADING [N]: run the Nth block of commands below that heading of docs/operations.md,
-# on s1 or on $guide_host. $guide_file can name another guide, and $guide_edit can be a script for
-# sed -E that changes the commands.
+# guide HEADING [N]: run the Nth block of commands below that heading of docs/operations.md
+# or docs/disasters.md, on s1 or on $guide_host. $guide_file can name another guide, and $guide_edit
+# can be a script for sed -E that changes the commands.
 guide() {
-    local block
-    block=$(awk -v heading="## $1" -v n="${2:-1}" '/^## / { below = $0 == heading }
+    local block pages=("$HF_SRC"/docs/{operations,disasters}.md)
+    [ -z "${guide_file-}" ] || pages=("$HF_SRC/docs/$guide_file")
+    block=$(awk -v heading="## $1" -v n="${2:-1}" '/^## / || FNR == 1 { below = $0 == heading }
         /^```/ { on = below && $0 == "```sh" && ++seen == n; next } on' \
-        "$HF_SRC/docs/${guide_file:-operations.md}" | sed -E "${guide_edit-}")
+        "${pages[@]}" | sed -E "${guide_edit-}")
     [ -n "$block" ]
     on "${guide_host:-s1}" "set -x; $block" </dev/null
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Sets up backups, loses all three servers and later two, and brings the cluster back by the
-# commands of docs/operations.md. The tests are consecutive steps of one scenario. web1 also
+# commands of docs/disasters.md. The tests are consecutive steps of one scenario. web1 also
 # runs the login provider and S3.
 load ../hosts/hosts
 

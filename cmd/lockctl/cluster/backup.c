@@ -279,7 +279,7 @@ static enum hf_err read_newest(const char *place, const char *cluster,
         error, HF_ERR_UNAVAILABLE,
         "two clusters have sent backups: %s of %s in epoch %" PRIu32
         ", and %s of %s in epoch %" PRIu32
-        "; see \"Two clusters send backups\" in operations.md",
+        "; see \"Two clusters send backups\" in disasters.md",
         lower.name, lower.server, lower.epoch, newest->name, newest->server,
         newest->epoch);
 }

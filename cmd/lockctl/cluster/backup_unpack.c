@@ -101,7 +101,7 @@ static void print(const struct command *command, struct lockctl *ctl)
         (void)hf_buf_add_str(
             &ctl->out,
             "Both are installed. Continue with \"Restore after "
-            "losing all servers\" in operations.md.\n"
+            "losing all servers\" in disasters.md.\n"
             "If this is a rehearsal, stop here and use lockctl cluster drill: "
             "a restore would seal the real cluster as soon as it reaches "
             "it.\n");

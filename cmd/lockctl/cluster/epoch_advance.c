@@ -253,7 +253,7 @@ static enum hf_err check_left_out(const struct advancing *advancing,
         error, HF_ERR_BUSY,
         "the old cluster is back: %s answers, and has a majority. The restored "
         "cluster stays sealed. To keep the old one, which has the newer data, "
-        "see \"The lost servers come back\" in operations.md. Otherwise stop "
+        "see \"The lost servers come back\" in disasters.md. Otherwise stop "
         "etcd on the servers that are left out, and run this again",
         name);
 }

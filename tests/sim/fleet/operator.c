@@ -511,7 +511,7 @@ static void replace_data(struct fault *fault, struct cluster *cluster,
 
 /*
  * The policy that has put an omitted class back may have existed only in etcd
- * and on disks that are lost. So repeat it, as docs/operations.md says.
+ * and on disks that are lost. So repeat it, as docs/disasters.md says.
  */
 static void repeat_lost_policy(struct hf_sim_random *random)
 {
