@@ -42,7 +42,7 @@ copy_release() {
 
 install_by_readme() {
     local commands
-    commands=$(recipe README.md 'signed-by') && inside "$commands"
+    commands=$(recipe docs/install.md 'signed-by') && inside "$commands"
 }
 
 @test "a release needs exactly one key, which GnuPG must have" {
@@ -115,7 +115,7 @@ install_by_readme() {
     [ ! -e "$root/usr/bin/lockrun" ]
 }
 
-@test "a bare Debian installs from the repository by the commands of the README" {
+@test "a bare Debian installs from the repository by the commands of the guide" {
     copy_release
     install_by_readme
     inside 'lockrun --key=a -- lockfence held'
