@@ -55,13 +55,14 @@ static bool has_enclosed_pipe(const char *line)
     bool has_shell = false, is_inner_line = false;
 
     while (shell_scan_next(&scan) && !shell_scan_is(&scan, "pipefail")) {
-        const char *done = strstr(scan.rest, "done");
+        const char *done =
+            shell_scan_is(&scan, "do") ? strstr(scan.rest, "done") : NULL;
 
         if (is_inner_line && scan.size > 2 && strchr("'\"", *scan.text) &&
             has_fallible_pipe(
                 phrase_of("%.*s", (int)scan.size - 2, scan.text + 1).text))
             return true;
-        if (done && shell_scan_is(&scan, "do") &&
+        if (done &&
             has_fallible_pipe(
                 phrase_of("%.*s", (int)(done - scan.rest), scan.rest).text))
             return true;
