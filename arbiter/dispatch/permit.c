@@ -189,8 +189,8 @@ int permit_request(const struct arbiter_context *context,
                            hf_request_row(request)->meaning);
         return 403;
     }
-    if (request->kind == HF_REQUEST_POLICY_CHECK && !request->caller.sees_all &&
-        !request->caller.is_reader) {
+    if (hf_request_row(request)->sender == HF_SENDER_READER &&
+        !request->caller.sees_all && !request->caller.is_reader) {
         (void)hf_error_set(
             error, HF_ERR_DENIED,
             "only root on a server, and the readers, may check a "

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "arbiter/node/metrics.h"
+#include "arbiter/node/exposition.h"
 
 /* End the labels of a sample with its cluster, and print its value. */
 static void end_sample(const struct shard *shard, uint64_t value,

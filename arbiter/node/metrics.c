@@ -11,20 +11,6 @@
 #include "arbiter/node/health.h"
 #include "arbiter/node/job_metrics.h"
 
-void metrics_head(struct hf_buf *to, const char *name, const char *type,
-                  const char *help)
-{
-    (void)hf_buf_printf(to, "# HELP holdfast_%s %s\n# TYPE holdfast_%s %s\n",
-                        name, help, name, type);
-}
-
-void metrics_one(struct hf_buf *to, const char *name, const char *type,
-                 const char *help, uint64_t value)
-{
-    metrics_head(to, name, type, help);
-    (void)hf_buf_printf(to, "holdfast_%s %" PRIu64 "\n", name, value);
-}
-
 static void print_requests(const struct counters *counters, struct hf_buf *to)
 {
     char kind[COUNTER_NAME_SIZE];

@@ -3,6 +3,7 @@
 #ifndef ARBITER_NODE_METRICS_H
 #define ARBITER_NODE_METRICS_H
 
+#include "arbiter/node/exposition.h"
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,19 +16,8 @@ struct arbiter_node;
 enum hf_err metrics_print(const struct arbiter_node *node, bool names_all_jobs,
                           struct hf_buf *to);
 
-/* The daemon (arbiter/daemon) uses the following functions to print its own
- * metrics. They add the prefix "holdfast_" to `name`. `type` is "gauge" or
- * "counter". */
-
-/* Append the HELP and TYPE lines of a metric. The caller appends its
- * samples. */
-void metrics_head(struct hf_buf *to, const char *name, const char *type,
-                  const char *help);
-/* Append a metric that has one value. */
-void metrics_one(struct hf_buf *to, const char *name, const char *type,
-                 const char *help, uint64_t value);
 /* Append a metric that has one sample for each shard. `values` is in the order
- * of the shards. */
+ * of the shards. The rest is as in exposition.h. */
 void metrics_for_shards(const struct arbiter_node *node, struct hf_buf *to,
                         const char *name, const char *type, const char *help,
                         const uint64_t *values);

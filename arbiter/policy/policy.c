@@ -39,11 +39,6 @@ const struct shard *policy_home(const struct policy *policy)
     return &policy->shards->at[0];
 }
 
-enum hf_err policy_no_memory(struct hf_error *error)
-{
-    return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the policy");
-}
-
 /* Make the classes of `current` visible to the lock service. */
 static void publish_classes(struct policy *policy)
 {

@@ -85,8 +85,9 @@ static enum hf_err keep_all_else(const struct policy *policy,
 {
     struct policy_document sent = *next;
 
-    if (policy_require(policy, error))
-        return error->code;
+    if (!policy->current.version)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "there is no policy yet; name a folder too");
     *next = (struct policy_document){.version = 0};
     if (policy_document_copy(&policy->current, next, error)) {
         *next = sent;
@@ -217,6 +218,7 @@ static enum hf_err check_files_are_current(struct policy *policy,
 /* ---- objections ---------------------------------------------------------- */
 
 static enum hf_err check_objections(const struct policy *policy,
+                                    const struct shard *home,
                                     struct hf_request *apply,
                                     struct hf_error *error)
 {
@@ -229,8 +231,7 @@ static enum hf_err check_objections(const struct policy *policy,
     for (size_t i = 0; i < next.count; i++)
         list[i] = &policy->next.classes[i];
     /* Every cluster has all lists. */
-    if (hf_core_object(hf_service_core(policy_home(policy)->service), &next,
-                       out, error))
+    if (hf_core_object(hf_service_core(home->service), &next, out, error))
         return in->force ? HF_ERR_OK : error->code;
     if (!out->objection_count || in->force || in->dry_run)
         return HF_ERR_OK;
@@ -241,8 +242,8 @@ static enum hf_err check_objections(const struct policy *policy,
                         out->objection_total);
 }
 
-enum hf_err proposal_check(struct policy *policy, struct hf_request *apply,
-                           struct hf_error *error)
+enum hf_err proposal_check(struct policy *policy, const struct shard *home,
+                           struct hf_request *apply, struct hf_error *error)
 {
     if (policy->next.public_file)
         return hf_error_set(error, HF_ERR_CONFIG,
@@ -255,5 +256,5 @@ enum hf_err proposal_check(struct policy *policy, struct hf_request *apply,
         return error->code;
     if (!apply->out.policy.count || !policy->current.version)
         return HF_ERR_OK;
-    return check_objections(policy, apply, error);
+    return check_objections(policy, home, apply, error);
 }

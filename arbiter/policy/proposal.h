@@ -37,11 +37,11 @@ enum hf_err proposal_prepare(struct policy *policy, struct proposal proposal,
 /*
  * Check what only a person is refused, since nothing may keep an arbiter from
  * starting. `apply` has the differences of policy->next, and gets the
- * objections to it. Those are an error only if it is neither forced nor a dry
- * run. Errors: CONFIG, and those of hf_core_object.
+ * objections to it, by the lists in `home`. Those are an error only if it is
+ * neither forced nor a dry run. Errors: CONFIG, and those of hf_core_object.
  */
-enum hf_err proposal_check(struct policy *policy, struct hf_request *apply,
-                           struct hf_error *error);
+enum hf_err proposal_check(struct policy *policy, const struct shard *home,
+                           struct hf_request *apply, struct hf_error *error);
 
 /* `adopted` is about to come into force, and is not from our files. Note
  * whether they have its rules, because later we could not tell what they lack

@@ -313,7 +313,9 @@ static enum hf_err propose(struct policy *policy, bool *has_changes,
     }
     hf_request_clear(request);
     request->out.policy = out;
-    return err || is_reload ? err : proposal_check(policy, request, error);
+    return err || is_reload
+               ? err
+               : proposal_check(policy, policy_home(policy), request, error);
 }
 
 /* The stored policy has been read. Decide whether the round announces a change,

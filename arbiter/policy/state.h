@@ -99,10 +99,13 @@ static inline bool policy_is_apply(const struct hf_request *request)
                        request->kind == HF_REQUEST_POLICY_CHECK);
 }
 
+static inline enum hf_err policy_no_memory(struct hf_error *error)
+{
+    return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the policy");
+}
+
 /* policy.c: put `from` into force, and clear it. */
 void policy_install(struct policy *policy, struct policy_document *from);
-/* Set `error` to NOMEM, and return that code. */
-enum hf_err policy_no_memory(struct hf_error *error);
 
 /* requests.c: put a revocation into force at this arbiter. A later round stores
  * it. Errors: those of revocations_add. */

@@ -23,6 +23,7 @@ struct hf_request_row {
         HF_SENDER_OWNER,  /* the owner of the session that the request names */
         /* A client without an identity, which presents a join token. */
         HF_SENDER_UNKNOWN,
+        HF_SENDER_READER, /* a client in the setting "readers", or root */
         /* An operator, who may also be authenticated by `lockctl login`. */
         HF_SENDER_PERSON,
         HF_SENDER_ROOT /* root, on the arbiter's Unix socket */

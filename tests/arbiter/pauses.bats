@@ -150,3 +150,39 @@ start_hanging_run() {
     it_is 1 04:03
     state_is bill running
 }
+
+@test "a deploy's freeze stands beside that of an incident, which only --force lifts with it" {
+    both_have "0 3 * * * root $LINE"
+    operator freeze shop/prod/ --until 8h --reason incident
+    deploy_step freeze
+    exits 0 incident deploy_step thaw
+    exits 87 incident at web1 lockctl run bill
+    deploy_step freeze
+    operator thaw shop/prod/ --force
+    at web1 lockctl run bill
+    runs_are bill
+}
+
+@test "a line that is removed during a deploy does not run afterwards" {
+    both_have "0 3 * * * root $LINE" '0 4 * * * root true # job: other'
+    it_is 1 02:59
+    deploy_step freeze
+    it_is 1 03:00
+    starts web1 fires web1 "$LINE"
+    are_delayed 1
+    both_have '0 4 * * * root true # job: other'
+    deploy_step thaw
+    ends web1
+    [ "$statuses" != 0 ]
+    runs_are
+}
+
+@test "a host whose disk is full goes on syncing its lines" {
+    has_crontab web1 "0 3 * * * root $LINE"
+    at web1 sh -ec 'cp -a /var/lib/holdfast-cron /var/kept
+        mount -t tmpfs -o size=64k,mode=755 tmpfs /var/lib/holdfast-cron
+        cp -a /var/kept/. /var/lib/holdfast-cron/
+        ! cat /dev/urandom >/var/lib/holdfast-cron/filler 2>/dev/null
+        lockctl cron sync
+        cmp /var/kept/0 /var/lib/holdfast-cron/0'
+}

@@ -48,7 +48,7 @@ checks() {
 }
 
 @test "the crontab of a user is read by the rules of the cron that is named" {
-    printf '%s\n' SHELL=/usr/bin/lockrun "LOCKRUN_OPTIONS=$OPTIONS" '0~30 3 * * * ./x # job: x' >own
+    printf '%s\n' SHELL=/usr/bin/lockrun "LOCKRUN_OPTIONS=$OPTIONS" '~ 3 * * * ./x # job: x' >own
     exits 0 'problems: 0' lockctl cron check --classes=classes --user=ann --cron=cronie own
     exits 78 '"gravity":"problem"' lockctl cron check --classes=classes --user=ann --cron=debian --json own
     jq -e '.findings[0].file == "own"' <<<"$output"

@@ -10,4 +10,4 @@ EXTRA_DIST += tests/hosts
 # The suite "chat" waits in real time for each kind of problem to reach a webhook.
 SUITES += chat
 suite_chat = tests/hosts/slow/chat_jobs.bats tests/hosts/slow/chat_servers.bats \
-	tests/hosts/slow/chat_month.bats
+	tests/hosts/slow/chat_month.bats tests/hosts/slow/deploy.bats

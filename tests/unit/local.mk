@@ -225,7 +225,8 @@ tests_unit_test_permit_LDADD = $(HF_UNIT_LIBS) obj/libhf_node.a $(HF_HTTPS_LIBS)
 tests_unit_test_policy_writes_LDADD = $(tests_unit_test_outage_LDADD) \
 	$(tests_unit_test_core_load_LDADD)
 tests_unit_test_policy_writes_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=hf_service_submit_direct,--wrap=hf_service_has_direct,--wrap=hf_service_barrier
+	-Wl,--wrap=hf_service_submit_direct,--wrap=hf_service_has_direct,--wrap=hf_service_barrier \
+	-Wl,--wrap=hf_service_core,--wrap=hf_core_object
 tests_unit_test_tls_name_LDADD = $(HF_UNIT_LIBS) $(HF_NET_LIBS)
 endif
 

@@ -128,9 +128,9 @@ static void commands_come_first(void **state)
 {
     (void)state;
     offers("", "",
-           "help exit quit ls show is-holder watch jobs history forget "
-           "report release force-release approve requests cron run freeze thaw "
-           "quota class policy config doctor notify login logout shell "
+           "help exit quit jobs history show run freeze thaw forget doctor "
+           "ls is-holder watch report release force-release approve requests "
+           "cron quota class policy config notify login logout shell "
            "join-token "
            "host epoch cluster ",
            HF_OFFER_NOTHING, "");

@@ -380,14 +380,16 @@ static void each_request_is_only_for_its_senders(void **state)
     for (int i = 0; i < HF_REQUEST_COUNT; i++) {
         enum hf_request_kind kind = (enum hf_request_kind)i;
         bool needs_root = is_among(for_root, kind);
+        bool needs_reader = needs_root || kind == HF_REQUEST_POLICY_CHECK;
 
         connect_as(certificate("operator"), "");
-        check_sender(kind, "an operator", needs_root);
+        check_sender(kind, "an operator", needs_reader);
         connect_as(certificate("reader"), "");
         check_sender(kind, "a reader",
                      needs_root || is_among(not_for_readers, kind));
         connect_as(no_certificate, TOKEN);
-        check_sender(kind, "a pod", needs_root || is_among(for_persons, kind));
+        check_sender(kind, "a pod",
+                     needs_reader || is_among(for_persons, kind));
         connect_as(no_certificate, "");
         check_sender(kind, "a stranger", kind != HF_REQUEST_HOST_ENROLL);
     }

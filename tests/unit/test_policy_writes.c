@@ -22,6 +22,29 @@ void __wrap_hf_service_submit_direct(struct hf_service *service,
 bool __wrap_hf_service_has_direct(const struct hf_service *service);
 struct hf_policy_barrier
 __wrap_hf_service_barrier(const struct hf_service *service);
+const struct hf_core *__wrap_hf_service_core(const struct hf_service *service);
+enum hf_err __wrap_hf_core_object(const struct hf_core *core,
+                                  const struct hf_core_classes *next,
+                                  struct hf_policy_out *to,
+                                  struct hf_error *error);
+
+const struct hf_core *__wrap_hf_service_core(const struct hf_service *service)
+{
+    (void)service;
+    return NULL;
+}
+
+enum hf_err __wrap_hf_core_object(const struct hf_core *core,
+                                  const struct hf_core_classes *next,
+                                  struct hf_policy_out *to,
+                                  struct hf_error *error)
+{
+    (void)core;
+    (void)next;
+    (void)to;
+    (void)error;
+    return HF_ERR_OK;
+}
 
 void __wrap_hf_service_submit_direct(struct hf_service *service,
                                      struct hf_store_request *request,

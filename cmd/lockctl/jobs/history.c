@@ -58,7 +58,7 @@ static void print_text(struct lockctl *ctl, const struct history *history,
                               : run->key);
         table_add(&table, time_print(who->since_wall_ms).text);
         table_add(&table, history_run_time(entry).text);
-        table_add(&table, job->usual_ms && i + 1 == history->runs.count
+        table_add(&table, job->usual_ms && i && i + 1 == history->runs.count
                               ? history_duration(job->usual_ms).text
                               : "");
         table_add(&table, history_waited(entry).text);

@@ -190,6 +190,18 @@ static int problem_in(const struct chat_item *item)
     return HF_JOB_FAILED;
 }
 
+/* With a jitter beyond its interval, a time's run may come after that of a
+ * later time, which has counted it already. */
+static bool is_overtaken(const struct cron_line *line, int64_t time)
+{
+    EACH_ATTEMPT(run, line)
+    {
+        if (run->time == time && run->started_at < next_start(line, time))
+            return false;
+    }
+    return line->jitter > line->every * MINUTE;
+}
+
 static void check_count(const struct chat_item *item,
                         const struct cron_line *line)
 {
@@ -197,7 +209,7 @@ static void check_count(const struct chat_item *item,
 
     for (int64_t time = cron_next_time(line, 0); time < item->at;
          time = cron_next_time(line, time))
-        most += !has_run(line, time, true);
+        most += !has_run(line, time, true) || is_overtaken(line, time);
     /* An old schedule may have had a time that the line no longer has. */
     if (count_in(item, line) > most + (line->edited_at != NEVER))
         verdict_fail("noise", "%s has missed at most %d times, but: %s",
