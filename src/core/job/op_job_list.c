@@ -175,10 +175,10 @@ static bool examine(struct hf_op *op, struct hf_job_entry *entry, size_t *cost)
     struct hf_jobs_out *out = &op->request->out.jobs;
     struct hf_job_situation situation;
     struct hf_job_status status;
-    bool is_shown = hf_access_shows_job(op, entry->key);
+    bool is_match = strcmp(entry->key, in->after) != 0 && matches(op, entry);
+    bool is_shown = is_match && hf_access_shows_job(op, entry->key);
 
-    if (strcmp(entry->key, in->after) == 0 || !matches(op, entry) ||
-        (!is_shown && !counts_hidden_problems(op->request))) {
+    if (!is_match || (!is_shown && !counts_hidden_problems(op->request))) {
         (*cost)++;
         return true;
     }
