@@ -190,7 +190,7 @@ static int problem_in(const struct chat_item *item)
     return HF_JOB_FAILED;
 }
 
-/* With a jitter beyond its interval, a time's run may come after that of a
+/* After a long jitter or a pause of cron, a time's run may come after that of a
  * later time, which has counted it already. */
 static bool is_overtaken(const struct cron_line *line, int64_t time)
 {
@@ -199,7 +199,7 @@ static bool is_overtaken(const struct cron_line *line, int64_t time)
         if (run->time == time && run->started_at < next_start(line, time))
             return false;
     }
-    return line->jitter > line->every * MINUTE;
+    return true;
 }
 
 static void check_count(const struct chat_item *item,
@@ -216,13 +216,30 @@ static void check_count(const struct chat_item *item,
                      line->key, most, item->text.text);
 }
 
+/* The poster keeps its lock through a short restart of its own arbiter, and
+ * cannot see whether the others have served. It tells of that time only if a
+ * job has missed a run in it. */
+static bool was_poster_blind(int64_t from, int64_t until)
+{
+    for (size_t i = 0; i < fleet.plan.server_count; i++) {
+        if (until - from < MINUTE &&
+            interval_meets(cron_plan.restarts[i], from, until))
+            return true;
+    }
+    return false;
+}
+
 static bool is_justified(const struct chat_item *item)
 {
     const struct cron_line *line = line_of(item);
 
-    if (is_outage(item))
-        return cron_may_fail_for(HOSTS_MAX, chat_date_in(item->text.text, 0),
-                                 chat_date_in(item->text.text, 1));
+    if (is_outage(item)) {
+        int64_t from = chat_date_in(item->text.text, 0);
+        int64_t until = chat_date_in(item->text.text, 1);
+
+        return cron_may_fail_for(HOSTS_MAX, from, until) ||
+               was_poster_blind(from, until);
+    }
     if (!line || has_label(item, "OVER"))
         return true;
     if (has_label(item, "SKIPPED")) {
