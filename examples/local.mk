@@ -10,6 +10,7 @@ nobase_dist_doc_DATA = \
 	examples/ansible/roles/holdfast/tasks/host.yaml \
 	examples/ansible/roles/holdfast/tasks/join.yaml \
 	examples/ansible/roles/holdfast/tasks/main.yaml \
+	examples/ansible/roles/holdfast/tasks/policy.yaml \
 	examples/ansible/roles/holdfast/tasks/server.yaml \
 	examples/ansible/site.yaml \
 	examples/cloud-init.yaml \

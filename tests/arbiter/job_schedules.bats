@@ -135,15 +135,14 @@ teardown() { arbiter_teardown; }
     state_is report overdue
 }
 
-@test "a run that is still going makes its job overdue only after an hour" {
+@test "a run that is still going keeps its job from being overdue" {
     has_crontab web1 "*/5 * * * * root $line"
     fires web1 'touch began; until [ -e end -o ! -e began ]; do sleep 0.1; done # job: report' 3>&- &
     local job=$!
     within 30 test -e began
-    it_is 1 03:54
-    state_is report running
     it_is 1 03:55
-    exits 1 'an earlier run is still going on' operator jobs --check
+    state_is report running
+    operator jobs --check
     touch end
     wait $job
     state_is report ok
@@ -199,7 +198,7 @@ teardown() { arbiter_teardown; }
     it_is 1 12:00
     state_is report paused
     operator jobs --check
-    operator freeze report --until=6d --reason=longer
+    operator freeze report --until=6d --reason=migration
     exits 0 'it has skipped shop/prod/report, which was due at ' operator thaw report
     [[ $output == *03:00* && $output != *other* ]]
     it_is 2 03:09

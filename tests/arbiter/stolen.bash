@@ -111,6 +111,7 @@ $map_status GET map map
 200 GET freezes freezes
 200 GET quotas quotas
 403 PUT policy policy
+403 POST policy-checks policy-checks {}
 403 PUT copier copier
 403 PUT notifier notifier
 403 PUT notify-log/KEY notify-log/t/k
