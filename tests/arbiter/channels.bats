@@ -39,7 +39,7 @@ gets() { within 60 grep -E -- "$2" "$1/posted"; }
     gets pay '^\| salary$'
     gets shop '^\| parcel$'
     gets everything_else '^PROBLEM job t/other'
-    exits 0 salary at pay1 $(sed -n 's/^Next: `\(.*\)`/\1/p' pay/posted)
+    exits 0 salary at pay1 sh -c "$(sed -n 's/^Next: `\(.*\)`/\1/p' pay/posted)"
     within 30 eval "ask GET /v1/notify-log/local/holdfast:servers/notify | grep 'channel shop.*ship'"
     kill "$notifier"
     wait "$notifier" || :

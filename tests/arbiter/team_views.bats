@@ -95,7 +95,7 @@ scrape() { curl -sSk --cert "$1.pem" "https://localhost:$port/metrics"; }
     grep -E '^running +on pay1 for .*; it usually takes ' shown
     lacks shown 'free when the lease expires'
     [ "$(lockctl complete keys bi)" = bill ]
-    $(sed -n 's/^to stop *on pay1: //p' shown)
+    sed -n 's/^to stop *on pay1: //p' shown | sh
     wait $!
     state_is bill failed
 }

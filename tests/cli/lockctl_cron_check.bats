@@ -5,7 +5,7 @@ load ../arbiter/arbiter
 
 setup() {
     arbiter_setup
-    cd "$D"
+    cd "$D" || return
     declared '{scope: fleet, reserves: [pay/*], allow: [cert:pay*]}' >classes/pay.yaml
     OPTIONS='--class=pay --namespace=pay/prod'
 }
