@@ -3,7 +3,9 @@
 #include "arbiter/node/job_metrics.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "arbiter/node/exposition.h"
 
@@ -98,9 +100,20 @@ struct family {
     const char *help;
 };
 
-/* There are thousands of these, for which printf would take most of a scrape.
- */
-static void print_seconds(int64_t ms, struct hf_buf *to)
+struct sample {
+    const char *key;
+    const char *cluster;
+    struct hf_job_times times;
+};
+
+/* Copies the text without its NUL, and returns its end. */
+static char *put_text(char *to, const char *text)
+{
+    return mempcpy(to, text, strlen(text));
+}
+
+/* Writes the seconds and a newline, and returns their end. */
+static char *put_seconds(char *to, int64_t ms)
 {
     char text[32];
     char *end = text + sizeof(text), *at = end;
@@ -111,52 +124,50 @@ static void print_seconds(int64_t ms, struct hf_buf *to)
             *--at = '.';
         *--at = (char)('0' + ms % 10);
     }
-    (void)hf_buf_add(to, at, (size_t)(end - at));
+    return mempcpy(to, at, (size_t)(end - at));
 }
 
-static void print_time(const struct family *family, const struct shard *shard,
-                       const char *key, const struct hf_job_times *times,
+/* There are thousands of these, for which printf would take most of a scrape.
+ */
+static void print_time(const struct family *family, const struct sample *job,
                        struct hf_buf *to)
 {
+    char line[HF_KEY_SIZE + HF_CLUSTER_NAME_SIZE + 128];
+    char *at;
     int64_t ms;
 
-    memcpy(&ms, (const char *)times + family->offset, sizeof(ms));
+    memcpy(&ms, (const char *)&job->times + family->offset, sizeof(ms));
     if (ms <= 0)
         return;
-    (void)hf_buf_add_str(to, "holdfast_");
-    (void)hf_buf_add_str(to, family->name);
-    (void)hf_buf_add_str(to, "{key=\"");
-    (void)hf_buf_add_str(to, key);
-    if (shard->config.name[0]) {
-        (void)hf_buf_add_str(to, "\",cluster=\"");
-        (void)hf_buf_add_str(to, shard->config.name);
-    }
-    (void)hf_buf_add_str(to, "\"} ");
-    print_seconds(ms, to);
+    at = put_text(put_text(line, "holdfast_"), family->name);
+    at = put_text(put_text(at, "{key=\""), job->key);
+    if (job->cluster[0])
+        at = put_text(put_text(at, "\",cluster=\""), job->cluster);
+    at = put_seconds(put_text(at, "\"} "), ms);
+    (void)hf_buf_add(to, line, (size_t)(at - line));
 }
 
-/* Returns how many jobs are beyond the bound. */
-static uint64_t print_family(const struct family *family,
-                             const struct shard_list *shards,
-                             const struct hf_core_classes *classes,
-                             struct hf_buf *to)
+/* Fills `to` with the first JOB_METRICS_MAX jobs, and returns how many there
+ * are in all. */
+static size_t gather(const struct shard_list *shards,
+                     const struct hf_core_classes *classes, struct sample *to)
 {
-    uint64_t count = 0;
+    size_t count = 0;
 
-    metrics_head(to, family->name, "gauge", family->help);
     for (size_t i = 0; i < shards->count; i++) {
         const struct hf_core *core = hf_service_core(shards->at[i].service);
-        struct hf_job_times times;
-        const char *key;
+        struct sample job = {.cluster = shards->at[i].config.name};
+        size_t at = 0;
 
-        for (size_t at = 0;
-             (key = hf_core_next_watched_job(core, &at, &times));) {
-            if ((!classes || !hf_core_is_hidden(classes, key)) &&
-                count++ < JOB_METRICS_MAX)
-                print_time(family, &shards->at[i], key, &times, to);
+        while ((job.key = hf_core_next_watched_job(core, &at, &job.times))) {
+            if (classes && hf_core_is_hidden(classes, job.key))
+                continue;
+            if (count < JOB_METRICS_MAX)
+                to[count] = job;
+            count++;
         }
     }
-    return count > JOB_METRICS_MAX ? count - JOB_METRICS_MAX : 0;
+    return count;
 }
 
 void job_metrics_print_times(const struct shard_list *shards,
@@ -174,10 +185,22 @@ void job_metrics_print_times(const struct shard_list *shards,
          "The median of its last three successes."},
     };
 #undef AT
-    uint64_t left_out = 0;
+    struct sample *jobs = malloc(JOB_METRICS_MAX * sizeof(*jobs));
+    size_t count, shown;
 
-    for (size_t i = 0; i < sizeof(families) / sizeof(*families); i++)
-        left_out = print_family(&families[i], shards, classes, to);
+    if (!jobs) {
+        to->failed = HF_ERR_NOMEM;
+        return;
+    }
+    count = gather(shards, classes, jobs);
+    shown = MIN(count, JOB_METRICS_MAX);
+    for (size_t i = 0; i < sizeof(families) / sizeof(*families); i++) {
+        metrics_head(to, families[i].name, "gauge", families[i].help);
+        for (size_t j = 0; j < shown; j++)
+            print_time(&families[i], &jobs[j], to);
+    }
     metrics_one(to, "jobs_without_times", "gauge",
-                "Listed or expected jobs beyond the first 5,000.", left_out);
+                "Listed or expected jobs beyond the first 5,000.",
+                count - shown);
+    free(jobs);
 }

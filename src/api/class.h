@@ -142,6 +142,9 @@ uint32_t hf_class_digest(const struct hf_class *class);
 /* Return whether the class sets any quota. */
 bool hf_class_has_quota(const struct hf_class *class);
 
+/* What a client gets in place of the texts of a class that does not name it. */
+#define HF_CLASS_HIDDEN "(hidden)"
+
 /* The Unix group whose members may read a host's credentials, and lock through
  * an arbiter's socket. */
 #define HF_LOCK_GROUP "holdfast"

@@ -437,6 +437,7 @@ const struct hf_field hf_job_info_fields[] = {
     JOB_INFO("failed_cause", recovery.cause.text, TEXT),
     JOB_INFO("failed_host", recovery.host, TEXT),
     JOB_INFO("hidden", is_hidden, BOOL),
+    JOB_INFO("output_hidden", is_output_hidden, BOOL),
     JOB_INFO("owning_class", owning_class, TEXT),
     JOB_INFO("listed_user", listed_user, TEXT),
     JOB_INFO("listed_uid", listed_uid, U32),

@@ -124,7 +124,8 @@ struct hf_job_info {
     int64_t slow_after_ms;
     char cluster[HF_CLUSTER_NAME_SIZE];
     struct hf_recovery recovery;
-    bool is_hidden; /* A class hides the key from some clients. */
+    bool is_hidden;        /* A class hides the key from some clients. */
+    bool is_output_hidden; /* So, or the class of the last run has `allow`. */
     /* The class of its line, or else of its last run, or else one that reserves
      * its key; or "". */
     char owning_class[HF_CLASS_NAME_SIZE];

@@ -155,8 +155,8 @@ const struct hf_class *hf_core_find_class(const struct hf_core_classes *classes,
 /*
  * In an arbiter: add to `to` what speaks against the classes `next`. That is
  * each listed job whose line they would newly refuse, and each class that would
- * newly open another's keys to other clients. Errors: NOMEM; UNAVAILABLE while
- * the lists of the hosts are being loaded.
+ * newly open its own keys, or another's, to other clients. Errors: NOMEM;
+ * UNAVAILABLE while the lists of the hosts are being loaded.
  */
 enum hf_err hf_core_object(const struct hf_core *core,
                            const struct hf_core_classes *next,

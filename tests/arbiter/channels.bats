@@ -93,8 +93,10 @@ gets() { within 60 grep -E -- "$2" "$1/posted"; }
     sed -i '/^  pay/d' webhooks.yaml
     lockctl policy apply --webhooks=webhooks.yaml
     job_runs pay1 bill 'echo salary; exit 3'
+    at pay1 lockrun --class=pay --key=unreserved/x --output-on-failure -c 'echo salary; false' || :
     notifier_start
     gets everything_else '^PROBLEM job pay/prod/bill'
+    gets everything_else '^PROBLEM job unreserved/x'
     lockctl policy apply --webhooks=all.yaml
     gets pay '^\| salary$'
     run lockrun --key=t/later -- false

@@ -53,6 +53,19 @@ is_refused() {
     done
 }
 
+@test "a change that opens a team's jobs to other hosts is refused" {
+    cp policy/classes.d/pay.yaml sound
+    edited() { sed "$1" sound >policy/classes.d/pay.yaml; }
+    edited /^allow/d
+    is_refused 'class pay: without allow, every host could'
+    edited 's/cert:pay\*/cert:*/'
+    is_refused 'class pay: it would allow web1, a host of another team'
+    for edit in /^reserves/d 's,\[pay/,[pya/,'; do
+        edited "$edit"
+        is_refused 'class pay: it would no longer reserve the keys of its lines, such as pay/prod/bill'
+    done
+}
+
 @test "a class that takes the keys of listed lines, or loses its scope, is refused" {
     OPTIONS='--class=batch --namespace=ops/prod' has_crontab web1 '0 3 * * * root true # job: sweep'
     declared 'reserves: [ops/*]' >policy/classes.d/ops.yaml

@@ -39,6 +39,19 @@ scrape() { curl -sSk --cert "$1.pem" "https://localhost:$port/metrics"; }
     lacks seen 'bill|salary'
 }
 
+@test "a team's output stays with it, even under a key that its class does not reserve" {
+    OPTIONS='--class=pay --namespace=payments/prod' has_crontab pay1 '0 3 1 1 * root ./dump # job: dump'
+    job_runs pay1 dump 'echo salary; exit 3'
+    exits 0 salary at pay1 lockctl history dump
+    for host in web1 ci; do
+        on $host lockctl jobs dump
+        on $host lockctl history dump
+        api $host outputs/payments/prod/dump
+    done >seen 2>&1
+    grep 'exit 3' seen
+    lacks seen salary
+}
+
 @test "the metrics have the times of each listed job, and pass promtool" {
     job_runs pay1 bill 'sleep 0.2'
     lockrun --key=t/unlisted -- true

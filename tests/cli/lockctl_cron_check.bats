@@ -44,6 +44,7 @@ checks() {
 
 @test "a warning exits with 1, and a hint with 0" {
     checks 1 'another user has the same key' '0 3 * * * ann x # job: x' '0 4 * * * ben x # job: x'
+    OPTIONS='--class=pay --namespace=pya/prod' checks 1 'reserves other keys' '0 3 * * * root x # job: x'
     checks 0 'hint: a failure before ;' '0 3 * * * root a; b # job: x'
 }
 

@@ -110,7 +110,22 @@ static const struct hf_class *find_reserver(const struct hf_risk_out *classes,
     return reserver;
 }
 
-/* On a real host, the arbiter finds this when it gets the list. */
+/* Whether the job's class reserves keys, but not this one. */
+static bool is_unprotected(const struct hf_risk_out *classes,
+                           const struct hf_cron_job *job)
+{
+    for (size_t i = 0; i < classes->count; i++) {
+        const struct hf_class *class = &classes->items[i];
+
+        if (strcmp(class->name, job->class_name) == 0)
+            return class->reserves[0] &&
+                   strcmp(class->reserves, HF_CLASS_HIDDEN) != 0 &&
+                   !hf_names_match(class->reserves, job->key);
+    }
+    return false;
+}
+
+/* On a real host, the arbiter finds a reserved key when it gets the list. */
 static void check_reservations(const struct user_jobs *user)
 {
     for (size_t i = 0; i < user->count; i++) {
@@ -121,6 +136,9 @@ static void check_reservations(const struct user_jobs *user)
             fault_report(&user->reporter, user->origins[i].line,
                          FAULT_RESERVED_KEY,
                          phrase_of("it belongs to %s", reserver->name).text);
+        else if (is_unprotected(user->classes, &user->jobs[i]))
+            fault_report(&user->reporter, user->origins[i].line,
+                         FAULT_UNRESERVED_KEY, NULL);
     }
 }
 

@@ -24,7 +24,7 @@ enum {
 static bool may_show_output(const struct channel *channel,
                             const struct hf_job_info *job)
 {
-    return !job->is_hidden ||
+    return !job->is_output_hidden ||
            (channel->address.class_name[0] &&
             strcmp(channel->address.class_name, job->last.who.class_name) == 0);
 }

@@ -326,8 +326,8 @@ static const struct hf_opt apply_options[] = {
                 "rest of the policy stays.")
     OPT(is_forced, FLAG, .names = "force",
         .summary = "Apply even if lines would stop.",
-        .help = "Apply the files even if listed lines would stop, if a class "
-                "would reserve the keys of another, or if they are this "
+        .help = "Apply the files even if listed lines would stop, if a team's "
+                "keys would be opened to others, or if they are this "
                 "server's own and may undo a later apply.")
     HF_OPT_END,
 };

@@ -162,7 +162,9 @@ static enum hf_err read_job_name(struct lockrun_options *options,
         return refuse(
             error,
             "the line has no name; end it with \"# job: NAME\", or, if it "
-            "must run on each host, move it above SHELL= or to another file");
+            "must run on each host, move it above SHELL= or to another file. "
+            "A name does not count within quotes, or after a percent sign "
+            "without a backslash");
     snprintf(options->full_key, HF_KEY_SIZE, "%s/%s", options->namespace,
              options->job_name);
     return HF_ERR_OK;

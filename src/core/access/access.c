@@ -567,8 +567,7 @@ bool hf_access_allows_person(struct hf_op *op)
     else if (!op->request->caller.person)
         hf_op_fail(op, HF_ERR_DENIED,
                    "the arbiter does not know which person %s is; use lockctl "
-                   "login, or list it under \"persons\" in the arbiter's "
-                   "configuration",
+                   "login, or list it under \"persons\" in the policy",
                    display_name(&op->request->caller).text);
     else
         return true;

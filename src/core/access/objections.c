@@ -13,6 +13,7 @@
 struct review {
     const struct hf_core_classes *present;
     const struct hf_core_classes *next;
+    const struct hf_cron_index *lists;
     struct hf_policy_out *to;
     size_t capacity;
     bool has_failed; /* Memory ran out. */
@@ -172,6 +173,93 @@ static void review_job(struct review *review,
     object(review, &objection);
 }
 
+/* ---- protection that would end ------------------------------------------- */
+
+/* Whether the line is of a class that only some hosts may use. */
+static bool is_of_team(const struct review *review,
+                       const struct hf_crontab_entry *line)
+{
+    const struct hf_class *class =
+        hf_core_find_class(review->present, line->class_name);
+
+    return class && class->allow[0];
+}
+
+/* Return a host of another team that `after` would newly admit, or NULL. */
+static const struct hf_cron_record *find_stranger(const struct review *review,
+                                                  const struct hf_class *before,
+                                                  const struct hf_class *after)
+{
+    for (size_t i = 0; i < review->lists->count; i++) {
+        const struct hf_crontab *list = review->lists->crontabs[i];
+
+        if (!hf_names_match(after->allow, list->record.identity) ||
+            hf_names_match(before->allow, list->record.identity))
+            continue;
+        for (size_t j = 0; j < list->count; j++) {
+            if (is_of_team(review, &list->lines[j]))
+                return &list->record;
+        }
+    }
+    return NULL;
+}
+
+/* Return a listed key of the class that it would no longer reserve, or NULL. */
+static const char *find_uncovered_key(const struct review *review,
+                                      const struct hf_class *before)
+{
+    for (size_t i = 0; i < review->lists->count; i++) {
+        const struct hf_crontab *list = review->lists->crontabs[i];
+
+        for (size_t j = 0; j < list->count; j++) {
+            const struct hf_crontab_entry *line = &list->lines[j];
+
+            if (strcmp(line->class_name, before->name) == 0 &&
+                hf_names_match(before->reserves, line->key) &&
+                !hf_access_reserver(review->next, NULL, line->key))
+                return line->key;
+        }
+    }
+    return NULL;
+}
+
+static void review_protection(struct review *review,
+                              const struct hf_class *after)
+{
+    const struct hf_class *before =
+        hf_core_find_class(review->present, after->name);
+    const struct hf_cron_record *stranger = NULL;
+    struct hf_policy_objection objection;
+    const char *key = NULL;
+
+    if (!before || !before->allow[0])
+        return;
+    if (strcmp(before->allow, after->allow) != 0)
+        stranger = find_stranger(review, before, after);
+    if (strcmp(before->reserves, after->reserves) != 0)
+        key = find_uncovered_key(review, before);
+    if (!after->allow[0] && (before->reserves[0] || before->keep_output))
+        snprintf(objection.why, sizeof(objection.why),
+                 "without allow, every host could block and read its jobs");
+    else if (stranger)
+        snprintf(objection.why, sizeof(objection.why),
+                 "it would allow %.64s, a host of another team, to block and "
+                 "read its jobs",
+                 hf_host_name(stranger->identity, stranger->list.host));
+    else if (key)
+        snprintf(objection.why, sizeof(objection.why),
+                 "it would no longer reserve the keys of its lines, such as "
+                 "%.160s, so every host could block them",
+                 key);
+    else
+        return;
+    snprintf(objection.subject, sizeof(objection.subject), "class %s",
+             after->name);
+    object(review, &objection);
+}
+
+/* ---- all of them --------------------------------------------------------- */
+
 static int by_subject(const void *left, const void *right)
 {
     const struct hf_policy_objection *a = left, *b = right;
@@ -199,8 +287,9 @@ enum hf_err hf_core_object(const struct hf_core *core,
                            const struct hf_core_classes *next,
                            struct hf_policy_out *to, struct hf_error *error)
 {
-    struct review review = {.present = core->classes, .next = next, .to = to};
     const struct hf_cron_index *index = &core->jobs.cron;
+    struct review review = {
+        .present = core->classes, .next = next, .lists = index, .to = to};
 
     if (!changes_access(&review))
         return HF_ERR_OK;
@@ -208,8 +297,10 @@ enum hf_err hf_core_object(const struct hf_core *core,
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the arbiter has not yet read which lines the "
                             "hosts have; try again");
-    for (size_t i = 0; i < next->count; i++)
+    for (size_t i = 0; i < next->count; i++) {
         review_reservations(&review, next->list[i]);
+        review_protection(&review, next->list[i]);
+    }
     for (size_t i = 0; i < index->count; i++) {
         const struct hf_crontab *list = index->crontabs[i];
 

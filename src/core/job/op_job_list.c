@@ -100,8 +100,13 @@ static void describe_access(const struct hf_op *op, struct hf_job_info *info)
     const char *key = info->last.key;
     const struct hf_class *reserver =
         hf_access_reserver(op->core->classes, NULL, key);
+    const struct hf_class *class =
+        hf_access_find_class(op->core, info->last.who.class_name);
 
     info->is_hidden = reserver && hf_core_is_hidden(op->core->classes, key);
+    info->is_output_hidden = info->is_hidden || (class && class->allow[0]);
+    if (class && !hf_access_shows_class(op, class))
+        info->has_output = false;
     if (reserver && !info->owning_class[0])
         memcpy(info->owning_class, reserver->name, sizeof(info->owning_class));
     if (reserver && !hf_access_shows(op, key)) {

@@ -100,6 +100,14 @@ static void show_output(struct hf_op *op, struct hf_job *job)
     bool shows_last =
         job->failures ? class->keep_output : class->keep_all_output;
 
+    /* A team's line may have a key that its class does not reserve. */
+    if (op->core->options.in_arbiter && !hf_access_shows_class(op, class)) {
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "the output is of class %s, which does not name you (allow, "
+                   "operators)",
+                   class->name);
+        return;
+    }
     out->token = job->last.token;
     if (class->keep_all_output && !job->failures)
         out->failure_ms = job->output_ms;

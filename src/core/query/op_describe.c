@@ -43,7 +43,7 @@ static void hide_names(struct hf_class *class)
 
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
         if (texts[i][0])
-            memcpy(texts[i], "(hidden)", sizeof("(hidden)"));
+            memcpy(texts[i], HF_CLASS_HIDDEN, sizeof(HF_CLASS_HIDDEN));
 }
 
 static void list_start(struct hf_op *op)

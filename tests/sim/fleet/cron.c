@@ -323,6 +323,20 @@ static void run_cron(void *argument)
 
 /* ---- operators ---- */
 
+/* When a host's link returns, all handshakes that it has begun meanwhile arrive
+ * at once. */
+static bool may_be_crowded(int64_t since)
+{
+    for (size_t host = 0; host < HOSTS_MAX; host++) {
+        struct interval cut = cron_plan.hosts[host].cut;
+
+        if (cut.until > cut.from && cut.until >= since - CRON_MARGIN &&
+            cut.until <= world.now)
+            return true;
+    }
+    return false;
+}
+
 static void ask(enum hf_request_kind kind)
 {
     struct hf_request request = {.kind = kind};
@@ -334,8 +348,9 @@ static void ask(enum hf_request_kind kind)
     at = world.now;
     if (is_done && at - asked_at > CRON_MARGIN / 2) {
         /* We cannot tell which time such an answer describes. */
-        cron_check_failure(&fleet.bob, asked_at,
-                           &(struct hf_error){.text = "an answer is slow"});
+        if (!may_be_crowded(asked_at))
+            cron_check_failure(&fleet.bob, asked_at,
+                               &(struct hf_error){.text = "an answer is slow"});
     } else if (sleep_until(at + CRON_MARGIN) && is_done) {
         if (kind == HF_REQUEST_JOB_LIST)
             cron_check_jobs(&request.out.jobs, at);
