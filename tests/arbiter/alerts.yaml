@@ -63,6 +63,28 @@ tests:
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
     - {labels: '{alertname="HoldfastLeaseLost"}', value: 2}
+- name: a lost lease names its job, and a slow job says how to stop it
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x10}
+  - {series: 'holdfast_requests_total{request="renew",code="410"}', values: 0x4 1x5}
+  - {series: 'holdfast_job_failures{key="t/lost",state="failed",cause="lease lost"}', values: 1x10}
+  - {series: 'holdfast_job_failures{key="t/hung",state="slow"}', values: 0x10}
+  alert_rule_test:
+  - eval_time: 8m
+    alertname: HoldfastLeaseLost
+    exp_alerts:
+    - exp_labels: {request: renew, code: "410", severity: warning}
+      exp_annotations:
+        summary: A job tried to renew a lease that had expired or was revoked. t/lost has lost its lock.
+        description: lockctl history --failed names it, also if it holds its lock through a library.
+  - eval_time: 8m
+    alertname: HoldfastJobSlow
+    exp_alerts:
+    - exp_labels: {key: t/hung, severity: warning}
+      exp_annotations:
+        summary: t/hung is taking much longer than usual.
+        description: lockctl show t/hung says where it runs, and how to stop it.
 - name: waivers expire
   interval: 1m
   input_series:
@@ -150,7 +172,7 @@ tests:
     - exp_labels: {key: t/k, severity: warning}
       exp_annotations:
         summary: 't/k has failed on web1 (backup: exit 3).'
-        description: 'Failures in a row: 1. See lockctl jobs; lockctl forget retires a job.'
+        description: 'Failures in a row: 1. See lockctl history t/k.'
   promql_expr_test:
   - eval_time: 30m
     expr: count by (alertname) (count_over_time(ALERTS[30m]))

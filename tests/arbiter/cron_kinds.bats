@@ -4,6 +4,7 @@
 load arbiter
 load hosts
 load crontabs
+load ../lib/recipe
 
 setup() {
     crontabs_setup web1 web2
@@ -58,6 +59,13 @@ table() {
     has_no_problem
     has_crontab web1 '0 3 * * * root true # job: b'
     has_problem 'this cron reads only the crontabs of users'
+}
+
+@test "the manual's crontab for BusyBox is watched, and has no problem" {
+    installs_cron web1 busybox
+    table "$(recipe holdfast-cron.7 'logger -t holdfast' | sed "s/=batch/=$CLASS/")"
+    has_no_problem
+    state_is backup new
 }
 
 @test "a line that BusyBox's crond runs on other days is a conflict" {

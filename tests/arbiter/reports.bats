@@ -161,8 +161,8 @@ for name, labels in selectors:
     for label, value in re.findall(r'(\w+)=~?"(.*?)"', labels):
         # Prometheus itself adds the label "job". There is no series with a status 5xx,
         # because no request has failed in this test.
-        if value == "removed|conflict":
-            # These states take an hour. holdfast_jobs has a series for every state.
+        if value in ("removed|conflict", "slow"):
+            # These states take long. holdfast_jobs has a series for every state.
             for state in value.split("|"):
                 assert f'holdfast_jobs{{state="{state}"}}' in metrics, state
         elif label != "job" and value != "5..":

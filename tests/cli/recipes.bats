@@ -37,12 +37,15 @@ two_persons() {
     arbiter_pid=$(arbiter --config=etc/holdfast/arbiter.yaml --listen="$HOLDFAST_STORE" \
         --classes=classes >arbiter/log 2>&1 3>&- & echo $!)
     within 30 grep -qs ready arbiter/log
+    mkdir -p bin
+    printf '#!/bin/sh\nexec %s --config=%s "$@"\n' "$(type -P arbiter)" "$D/etc/holdfast/arbiter.yaml" |
+        install /dev/stdin bin/arbiter
     alice='setpriv --reuid daemon --regid daemon --clear-groups'
     bob='setpriv --reuid bin --regid bin --clear-groups'
 }
 name_persons() {
-    recipe docs/operations.md 'persons:' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/
-        s,arbiter export,& --config=etc/holdfast/arbiter.yaml,' | mails 0 '*batch*'
+    recipe docs/operations.md 'persons:' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/' |
+        mails 0 '*batch*'
     lockctl class lint --classes=policy/classes.d
 }
 
@@ -173,6 +176,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     exits 77 'class batch has no operators; on the arbiter, put "operators: [unix:daemon,' \
         $alice lockctl force-release t/n/k --token "$(token_of t/n/k)" --reason x
     sed -i /persons/d etc/holdfast/arbiter.yaml
+    lockctl policy apply
     name_persons
     for class in default batch; do
         holds $class t/n/$class --class=$class --ttl=5s
@@ -390,11 +394,12 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 # The group "ops" is played by alice's own group. bob is not in it, so he is added by name.
 @test "arbiter(8): the printed persons and operators can force a lock" {
     two_persons
+    recipe arbiter.8 'policy apply' | sed '/policy apply/d' | mails 0 'wrote policy*'
     recipe arbiter.8 'bob: [unix:bob]' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/' \
-        >>etc/holdfast/arbiter.yaml
+        >>policy/settings.yaml
     recipe arbiter.8 'operators:' | sed 's/group:ops/group:daemon/; s/cert:alice-laptop/&, unix:bin/' \
-        >classes/default.yaml
-    recipe arbiter.8 'policy apply' | mails 0 '*default*'
+        >policy/classes.d/default.yaml
+    recipe arbiter.8 'policy apply' | sed '/arbiter export/d' | mails 0 '*default*'
     holds a t/n/k --ttl=5s
     token=$(token_of t/n/k)
     $alice lockctl force-release t/n/k --token="$token" --reason=hangs >asked

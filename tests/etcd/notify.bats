@@ -48,7 +48,8 @@ subjects() { sed -nE 's/^(WAS A )?PROBLEM ([^:]*):.*/\2/p' posted; }
     etcd_member three 1
     etcd_member three 2
     told '^OVER arbiter on '
-    [ "$(subjects)" = "arbiter on $HOSTNAME" ]
+    # If that has taken a minute, its end is told as an outage too.
+    [ "$(subjects | sed '2{/^outage$/d}')" = "arbiter on $HOSTNAME" ]
 }
 
 @test "an arbiter that starts without a majority ends no problem, and adds none" {

@@ -68,7 +68,7 @@ static CURLcode post(struct destination to, const char *body,
     struct curl_slist *headers =
         curl_slist_append(NULL, "Content-Type: application/json");
     CURLcode result = CURLE_OUT_OF_MEMORY;
-    curl_off_t connected_us = 0, retry_after_s = 0;
+    curl_off_t connected_us = 0;
 
     if (headers && hf_curl_set_up(easy, &options) &&
         !curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers) &&
@@ -81,9 +81,8 @@ static CURLcode post(struct destination to, const char *body,
         !curl_easy_setopt(easy, CURLOPT_TIMEOUT, WEBHOOK_LIMIT_S))
         result = curl_easy_perform(easy);
     (void)curl_easy_getinfo(easy, CURLINFO_CONNECT_TIME_T, &connected_us);
-    (void)curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &retry_after_s);
     receipt->is_unreachable = result && !connected_us;
-    receipt->retry_after_s = retry_after_s;
+    receipt->retry_after_s = hf_curl_retry_after(easy).ns / 1000000000;
     if (!result)
         result = curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, status);
     curl_easy_cleanup(easy);
@@ -117,6 +116,7 @@ static enum hf_err deliver_to_webhook(struct destination to, const char *text,
                             "the webhook can be reached again");
     if (status / 100 == 2)
         return HF_ERR_OK;
+    receipt->is_refused = true;
     if (status / 100 == 3)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the webhook answered with the status %ld; "

@@ -29,6 +29,7 @@ struct receipt {
      * give the reason, but no part of the address or the command. */
     struct hf_error error;
     bool is_unreachable;   /* No connection could be made. */
+    bool is_refused;       /* It was answered, and so is not in the chat. */
     int64_t retry_after_s; /* as a rate limit has asked, or 0 */
 };
 

@@ -151,7 +151,7 @@ static void take_receipt(struct notifier *notifier, struct channel *channel,
     channel->failed_ms = tracker->now_ms;
     if (receipt->retry_after_s)
         tracker_postpone(tracker, receipt->retry_after_s);
-    else if (was_connected)
+    else if (was_connected && !receipt->is_refused)
         tracker_unconfirmed(tracker);
 }
 
