@@ -106,10 +106,16 @@ struct sample {
     struct hf_job_times times;
 };
 
-/* Copies the text without its NUL, and returns its end. */
+/* Copies the bytes, and returns their end. */
+static char *put_bytes(char *to, const char *bytes, size_t size)
+{
+    memcpy(to, bytes, size);
+    return to + size;
+}
+
 static char *put_text(char *to, const char *text)
 {
-    return mempcpy(to, text, strlen(text));
+    return put_bytes(to, text, strlen(text));
 }
 
 /* Writes the seconds and a newline, and returns their end. */
@@ -124,7 +130,7 @@ static char *put_seconds(char *to, int64_t ms)
             *--at = '.';
         *--at = (char)('0' + ms % 10);
     }
-    return mempcpy(to, at, (size_t)(end - at));
+    return put_bytes(to, at, (size_t)(end - at));
 }
 
 /* There are thousands of these, for which printf would take most of a scrape.

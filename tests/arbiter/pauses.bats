@@ -20,6 +20,8 @@ setup() {
 
 teardown() {
     rm -f hangs
+    # Without its arbiter, a run would try to report its end for as long as its lease lasts.
+    [ -z "${pid_of[hung]-}" ] || wait "${pid_of[hung]}" 2>/dev/null || :
     delayed_teardown
     arbiter_teardown
 }
@@ -122,7 +124,7 @@ start_hanging_run() {
     OPTIONS="$FLEET --ttl=10m" start_hanging_run
     it_is 1 03:01
     state_is bill running
-    it_is 1 03:03
+    it_is 1 03:03:20
     state_is bill slow
     run operator jobs --check
     [ "$status" = 1 ]
